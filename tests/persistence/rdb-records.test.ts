@@ -1,6 +1,7 @@
 /** Rare and invalid records in RDB files, and the limits of RESTORE's options. */
 import t from 'tap';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { startWithSeries } from '../helpers/modules.js';
 import { loadBytes, savedBytes } from '../helpers/rdb.js';
 import { refusalOf, startServer } from '../helpers/server.js';
 
@@ -54,4 +55,18 @@ t.test('RESTORE REPLACE keeps the key on an error, and deletes it if expired', a
   t.equal(await call('GET', 'k'), 'v');
   t.equal(await restore(1, 'ABSTTL'), 'OK');
   t.equal(await call('DBSIZE'), 0);
+});
+
+t.test('a module value with surplus parts is rejected, and the old value stays', async (t) => {
+  const { call, raw } = await startWithSeries(t, { modules: ['json'] });
+  await call('JSON.SET', 'k', '$', '1');
+  const payload = raw('DUMP', 'k');
+  await call('JSON.SET', 'k', '$', '2');
+  // Without the type, the end marker, the RDB version and the checksum.
+  const parts = payload.subarray(1, -11);
+  const restore = (...ending: number[]) =>
+    call('RESTORE', 'k', 0, dumpPayload(payload[0], Buffer.of(...parts, ...ending)), 'REPLACE');
+  t.equal(await refusalOf(restore(2, 7, 0)), 'ERR Bad data format');
+  t.equal(await call('JSON.GET', 'k'), '2');
+  t.equal(await restore(0), 'OK');
 });

@@ -1,5 +1,5 @@
 /** No acknowledged write is lost, whichever disk call of an operation fails. */
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { encodeRequest } from '../../../protocol/request-writer.js';
@@ -33,6 +33,32 @@ const OPERATIONS: Record<string, Operation> = {
     breakDisk(machine);
     await scene.until(() => machine.isReady || machine.server === null);
     return machine;
+  },
+  async 'the repair of a truncated AOF at startup'(scene, breakDisk) {
+    const machine = await scene.server(AOF);
+    machine.kill();
+    appendFileSync(join(machine.folder, 'appendonlydir/appendonly.aof.1.incr.aof'), '*3\r\n$3');
+    await machine.start();
+    breakDisk(machine);
+    await scene.until(() => machine.isReady || machine.server === null);
+    const { hasFailed } = machine.disk;
+    if (machine.server === null) await scene.start(machine);
+    machine.disk.fail(0, 0);
+    machine.disk.hasFailed = hasFailed;
+    // This write could not be replayed if it followed the incomplete one.
+    await ask(machine, 'set k v');
+    return machine;
+  },
+  async 'the shutdown of a replica, which appends its offset to the AOF'(scene, breakDisk) {
+    const primary = await scene.server();
+    const replica = await scene.replicaOf(primary, AOF);
+    await scene.idle(replica);
+    await ask(primary, 'set k v');
+    await scene.inSync(primary, replica);
+    primary.kill();
+    breakDisk(replica);
+    await shutDown(scene, replica);
+    return replica;
   },
   async 'a full sync'(scene, breakDisk) {
     const primary = await scene.server();

@@ -13,8 +13,9 @@ const transfer = (rdb: Buffer, endMark = MARK) =>
   `${FULL_SYNC}$EOF:${MARK}\r\n${rdb.toString('latin1')}${endMark}`;
 
 /** The primary's replies, by the message that the replica must log. */
-const CASES: Record<string, { PING?: string; PSYNC?: string; load?: string }> = {
+const CASES: Record<string, { PING?: string; AUTH?: string; PSYNC?: string; load?: string }> = {
   'Error reply to PING': { PING: '-BUSY\r\n' },
+  'Unable to AUTH to PRIMARY: -WRONGPASS': { AUTH: '-WRONGPASS\r\n' },
   'currently unable to PSYNC': { PSYNC: '-LOADING\r\n' },
   'wrong +FULLRESYNC syntax': { PSYNC: `+FULLRESYNC ${MARK} x\r\n` },
   'aborted replication with an error: ERR': { PSYNC: `${FULL_SYNC}-ERR\r\n` },
@@ -27,7 +28,7 @@ const CASES: Record<string, { PING?: string; PSYNC?: string; load?: string }> = 
 for (const [message, { load = 'swapdb', ...replies }] of Object.entries(CASES)) {
   t.test(`the replica keeps its data: ${message}`, async (t) => {
     const { call, server } = await startServer(t, {
-      config: { 'repl-diskless-load': load },
+      config: { 'repl-diskless-load': load, primaryauth: 'secret' },
       data: { k: 'v' },
     });
     const logged = recordLog({ server });
@@ -39,7 +40,7 @@ for (const [message, { load = 'swapdb', ...replies }] of Object.entries(CASES)) 
     const [socket] = await connected;
     socket.on('error', () => {});
     socket.on('data', (requests) => {
-      for (const [name] of `${requests}`.matchAll(/PING|REPLCONF|PSYNC/g)) {
+      for (const [name] of `${requests}`.matchAll(/PING|AUTH|REPLCONF|PSYNC/g)) {
         socket.write(replies[name] ?? '+OK\r\n', 'latin1');
       }
     });
