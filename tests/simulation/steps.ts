@@ -195,8 +195,10 @@ export class Steps {
   probe(): void {
     this.world.audit();
     for (const machine of this.world.machines.filter(({ isReady, server }) => server && !isReady)) {
+      const { server } = machine;
       void machine.send(['dbsize']).then((reply) => {
-        if (typeof reply === 'number')
+        // `isReady` is set a microtask after the load ends, and the request may fall in between.
+        if (typeof reply === 'number' && machine.server === server && !machine.isReady)
           this.world.fault(`${machine.name} serves before it has loaded`);
       });
     }
