@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 const files = process.argv.slice(2);
 process.argv.splice(1, Infinity, files[0]);
 const { default: t } = await import('tap');
+if (process.env.TAP_GREP) await import('./test-grep.mjs');
 
 // Outside any test, these belong to a file, but tap would apply them to the whole process.
 const teardowns = [];

@@ -69,6 +69,7 @@ function testsIn(path) {
 function start(args, stdio, files = 1) {
   // coverage.mjs has a module to be loaded first.
   const first = process.env.TEST_IMPORT ? ['--import', process.env.TEST_IMPORT] : [];
+  if (grep && files === 1) first.push('--import', './scripts/test-grep.mjs');
   const child = spawn(process.execPath, ['--enable-source-maps', ...first, ...args], {
     env: {
       ...process.env,
