@@ -99,13 +99,13 @@ slowTest('the end of a snapshot stays urgent until the replica has read it', asy
   t.equal(server.engine.turns.roundRobin.urgency, MAX_URGENCY);
 });
 
-for (const [stage, delayUsec] of Object.entries({ snapshot: 10_000_000, changes: 0 })) {
+// The link stalls after 100 kB. Only the smaller snapshot fits into the network's buffer.
+for (const [stage, keys] of Object.entries({ snapshot: 200, changes: 20 })) {
   t.test(`the stalled target of a slot migration slows no client: ${stage}`, async (t) => {
-    const config = { ...CONFIG, 'rdb-key-save-delay': delayUsec };
-    const cluster = await startCluster(t, { shards: 2, replicas: 0, config });
+    const cluster = await startCluster(t, { shards: 2, replicas: 0, config: CONFIG });
     const [source, target] = cluster.nodes as [ValkeyServer, ValkeyServer];
     const slot = Number(await source.call('CLUSTER', 'KEYSLOT', 'b'));
-    await write(source, 2, 'old');
+    for (let i = 0; i < keys; i++) await source.call('SET', `{b}old${i}`, 'x'.repeat(10_000));
     source.network.cut(source, target, { afterBytes: 100_000 });
     const { id } = clusterOf(target).state.myself;
     await source.call('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', id);
