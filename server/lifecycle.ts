@@ -4,6 +4,7 @@
  */
 import { openSlotsText, readOpenSlots } from '../cluster/format/open-slots.js';
 import type { FileMetadata, ImportedSlots } from '../persistence/rdb-encoder.js';
+import { StartRefused } from './context/failures.js';
 import type {
   DatasetExtras,
   Lifecycle,
@@ -44,10 +45,12 @@ export class ServerLifecycle implements Lifecycle {
     if (context.dataset.isSettled) context.background.run(() => keyspaceHooks.expireSome());
   }
 
-  /** Begins to serve the data that is in memory. @throws {StartRefused} When the AOF cannot be written. */
+  /** Begins to serve the data that is in memory. @throws {StartRefused} When a rule is invalid, or the AOF cannot be written. */
   start(): void {
     const { aof, context } = this.server;
     if (context.dataset.phase === 'stopping') return;
+    const invalid = this.server.rules.invalidSetting();
+    if (invalid !== undefined) throw new StartRefused(`Invalid disabled-commands: ${invalid}`);
     context.dataset.started();
     aof.start();
   }

@@ -7,6 +7,7 @@
 
 import type { KeyWait } from '../datatypes/command/call.js';
 import { loopIterations } from '../datatypes/event-loop.js';
+import type { Refusal } from '../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import { Acl } from './acl/acl.js';
 import { Tracking } from './client-tracking/tracking.js';
@@ -35,6 +36,7 @@ import { BlockedClients } from './execution/blocked-clients.js';
 import { Executor } from './execution/executor.js';
 import { Gate } from './execution/gate.js';
 import { HotKeys } from './execution/hot-keys.js';
+import { Rules } from './execution/rules.js';
 import { UnitTime } from './execution/unit-time.js';
 import { WatchedKeys } from './execution/watched-keys.js';
 import type { IoThreads } from './io-threads/io-threads.js';
@@ -94,7 +96,16 @@ export class ServerCall extends ClientCall {
 
   /** The commands as they are described to this client. */
   get commands(): CommandTable {
-    return this.server.dialectCommands.pinnedFor(this.client)?.commands ?? this.server.commands;
+    const { client, server } = this;
+    const commands = server.dialectCommands.pinnedFor(client)?.commands ?? server.commands;
+    return server.rules.appliesTo(client) ? server.rules.withoutDisabled(commands) : commands;
+  }
+
+  override checkDerivedKeys(name: Uint8Array, slotError: Refusal | null): void {
+    super.checkDerivedKeys(name, slotError);
+    const { client, entry, isFromScript, server } = this;
+    if (entry !== null && server.rules.appliesTo(client))
+      server.rules.checkDerivedKeys(entry, isFromScript, name, slotError);
   }
 
   override get mayReadAllKeys(): boolean {
@@ -112,6 +123,7 @@ export class Server {
   readonly lifecycle: ServerLifecycle;
   readonly commands: CommandTable;
   readonly dialectCommands: DialectCommands;
+  readonly rules: Rules;
   readonly commandLog: CommandLog;
   readonly rates = new Rates();
   readonly threadTime = new ThreadTime();
@@ -193,6 +205,7 @@ export class Server {
     this.context = context;
     this.commands = parts.commands;
     this.dialectCommands = new DialectCommands(context, parts.commands);
+    this.rules = new Rules(context, this);
     this.commandLog = new CommandLog(context.config.values, context.arena);
 
     this.clients = new Clients(context, this);
@@ -243,7 +256,6 @@ export class Server {
     this.modules = new Modules(context, this);
     this.scripts = new Scripts(context, this);
     this.debugging = new Debugging(this, (copy) => new Server(copy));
-
     this.turns = new Turns(context, this);
     this.clientCron = new ClientCron(context, this.clients, this.replies);
     this.listener = new Listener(context, this);

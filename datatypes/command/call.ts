@@ -4,6 +4,7 @@
  */
 
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
+import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Versioned } from '../../protocol/versions.js';
 import type { Words } from '../../protocol/words.js';
@@ -131,6 +132,18 @@ export abstract class Call extends RequestArguments {
   /** Whether the request is for a pinned version that is older than `change`. Prefer data in `CommandSpec.changes`. */
   predates(_change: Versioned): boolean {
     return false;
+  }
+
+  /**
+   * Call it before using keys that are not arguments, such as those of a SORT pattern.
+   *
+   * @param _name - The key or pattern.
+   * @param slotError - The error of a cluster; null if the keys are in the slot of the request.
+   * @throws {Refusal} If a cluster or a rule forbids them.
+   * @internal
+   */
+  checkDerivedKeys(_name: Uint8Array, slotError: Refusal | null): void {
+    if (slotError !== null && this.keyspace.settings.clusterEnabled) throw slotError;
   }
 
   /**

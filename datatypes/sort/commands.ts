@@ -16,6 +16,7 @@ import {
   SORT_GET_IN_CLUSTER,
   SORT_NOT_NUMERIC,
 } from '../../protocol/refusals/keys.js';
+import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
   type ArgumentSpec,
   block,
@@ -186,11 +187,11 @@ function readSortOptions(call: Call, stores: boolean): SortOptions {
     else if (call.is(i, 'by') && left >= 1) {
       options.by = readPattern(call.bytes(++i));
       if (!options.by.hasStar) continue;
-      if (mayLeadElsewhere(call, i)) throw SORT_BY_IN_CLUSTER;
+      checkPattern(call, i, SORT_BY_IN_CLUSTER);
       if (!call.mayReadAllKeys) throw SORT_BY_DENIED;
     } else if (call.is(i, 'get') && left >= 1) {
       const pattern = readPattern(call.bytes(++i));
-      if (!pattern.isElement && mayLeadElsewhere(call, i)) throw SORT_GET_IN_CLUSTER;
+      if (!pattern.isElement) checkPattern(call, i, SORT_GET_IN_CLUSTER);
       if (!call.mayReadAllKeys) throw SORT_GET_DENIED;
       call.heap.reserve(2 * HeapBytes.object);
       options.gets.push(pattern);
@@ -199,10 +200,13 @@ function readSortOptions(call: Call, stores: boolean): SortOptions {
   return options;
 }
 
-/** Whether, in a cluster, the pattern in argument `i` may name keys of other slots than that of the sorted key. */
-function mayLeadElsewhere(call: Call, i: number): boolean {
-  if (!call.keyspace.settings.clusterEnabled) return false;
-  return patternSlot(call.bytes(i)) !== keySlot(call.bytes(1));
+/** @param slotError - For a pattern in argument `i` that may name keys of other slots than that of the sorted key. */
+function checkPattern(call: Call, i: number, slotError: Refusal): void {
+  const pattern = call.bytes(i);
+  call.checkDerivedKeys(
+    pattern,
+    patternSlot(pattern) === keySlot(call.bytes(1)) ? null : slotError,
+  );
 }
 
 function sortKey(call: Call, stores: boolean): void {

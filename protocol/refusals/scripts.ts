@@ -121,6 +121,10 @@ export const SCRIPT_KEY_ELSEWHERE = refusal(
   'Attempted to access a non local key in a cluster node',
 );
 
+/** For `require-declared-keys`. Valkey has no such error; this is the text of Dragonfly, which has the same rule. */
+export const undeclaredKey = (key: string): Refusal =>
+  refusal('ERR', `script tried accessing undeclared key, key: ${quoted(key)}`);
+
 export const SCRIPT_IN_SEVERAL_SLOTS = refusal(
   'ERR',
   'Script attempted to access keys that do not hash to the same slot',

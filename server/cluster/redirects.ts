@@ -28,7 +28,7 @@ import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import { hostFor, portFor } from './endpoint.js';
-import { RequestedKeys } from './requested-keys.js';
+import { RequestedKeys, requestsOf } from './requested-keys.js';
 
 export interface RedirectsParts {
   readonly cluster: { readonly state: ClusterState };
@@ -98,16 +98,12 @@ export class Redirects {
     const { db, options, transaction } = client;
     const queued = transaction?.isOpen ? transaction : null;
     const { isAsking, readonlyMode } = options;
+    const requests = requestsOf(client, { entry, request });
     const found = entry.isExec
-      ? this.find(
-          options,
-          queued === null ? [] : withFirst({ entry, request }, queued.queue),
-          db,
-          isWrite,
-        )
+      ? this.find(options, requests, db, isWrite)
       : this.find(
           { isAsking, readonlyMode, isQueued: queued !== null },
-          [{ entry, request }],
+          requests,
           this.databaseIn(queued) ?? db,
           isWrite,
         );
@@ -196,17 +192,4 @@ export class Redirects {
     const host = hostFor(client, node, this.context.config.values) ?? '';
     return redirect(type === 'ask' ? 'ASK' : 'MOVED', slot, host, portFor(client, node));
   }
-}
-
-/**
- * Prepends an element without making an array, as a transaction may be very long. The result can be iterated more than
- * once.
- */
-function withFirst<T>(first: T, rest: Iterable<T>): Iterable<T> {
-  return {
-    *[Symbol.iterator]() {
-      yield first;
-      yield* rest;
-    },
-  };
 }

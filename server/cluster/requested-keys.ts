@@ -6,9 +6,25 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { keySlot } from '../../datatypes/keyspace/slots.js';
 import { NONE } from '../../datatypes/store/arena.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
+import type { Client } from '../clients/state/client.js';
 import type { QueuedRequest } from '../clients/state/command-queue.js';
 import { findKeys, mayHaveKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
+
+/**
+ * The requests whose keys must be in one slot: for EXEC, those of its transaction too. That may be very long, so it makes
+ * no array. The result can be iterated more than once.
+ */
+export function requestsOf({ transaction }: Client, first: QueuedRequest): Iterable<QueuedRequest> {
+  if (!first.entry.isExec) return [first];
+  if (!transaction?.isOpen) return [];
+  return {
+    *[Symbol.iterator]() {
+      yield first;
+      yield* transaction.queue;
+    },
+  };
+}
 
 /** Keeps no object for each key, as there may be millions. */
 export class RequestedKeys implements RequestKeys {

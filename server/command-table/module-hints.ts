@@ -1,8 +1,9 @@
 /** Tells the operator, once for each module, why a command of a built-in module is unknown. */
-import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import type { Request } from '../../protocol/request.js';
-import type { LogWriter } from '../log/log.js';
+import type { Client } from '../clients/state/client.js';
+import type { ServerContext } from '../context/context.js';
 import type { CommandTable } from './table.js';
+import { printableNameOf } from './unknown-command.js';
 
 /** By the part of a command's name before the dot: its module, and a command that shows whether that is loaded. */
 const MODULES = new Map([
@@ -15,7 +16,6 @@ const MODULES = new Map([
       [prefix, { name: 'sketches', witness: 'cf.add', option: '--emulate redis' }] as const,
   ),
 ]);
-const MAX_PREFIX_BYTES = 8;
 
 /** The built-in module of the commands with this prefix, if it is off, and an option of the program that loads it. */
 export function missingModule(
@@ -27,18 +27,33 @@ export function missingModule(
 }
 
 export class ModuleHints {
+  private readonly context: ServerContext;
+  private readonly commands: CommandTable;
   private readonly given = new Set<string>();
 
-  /** @param request - It names no command of `commands`. */
-  note(request: Request, commands: CommandTable, log: LogWriter): void {
-    const start = request.starts[0] as number;
-    const end = Math.min(request.ends[0] as number, start + MAX_PREFIX_BYTES);
-    const [prefix = '', rest] = toLatin1(request.bytes, start, end).toLowerCase().split('.');
-    const { name, option } = missingModule(prefix, commands) ?? {};
-    if (rest === undefined || name === undefined || this.given.has(name)) return;
+  constructor(context: ServerContext, commands: CommandTable) {
+    this.context = context;
+    this.commands = commands;
+  }
+
+  /** @param request - Its command is unknown. */
+  note(client: Client, request: Request): void {
+    const command = printableNameOf(request);
+    const [prefix = '', rest] = command.split('.');
+    const { name, option } = missingModule(prefix, this.commands) ?? {};
+    if (rest === undefined || name === undefined) return;
+    const remedy = `Turn it on with "loadmodule ${name}" in the configuration, or with ${option}`;
+    if (client.isVersionChecked) {
+      this.context.rejections.count({
+        command: command.toUpperCase(),
+        reason: `needs the ${name} module, which is not loaded`,
+        remedy: `If production has it, add '${name}' to the option modules, or start the server with --loadmodule ${name}`,
+      });
+    }
+    if (this.given.has(name)) return;
     this.given.add(name);
-    log.warning(
-      `A client sent a ${prefix.toUpperCase()}.* command, but the ${name} module is off. Turn it on with "loadmodule ${name}" in the configuration, or with ${option}`,
+    this.context.log.warning(
+      `A client sent a ${prefix.toUpperCase()}.* command, but the ${name} module is off. ${remedy}`,
     );
   }
 }

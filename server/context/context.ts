@@ -25,6 +25,7 @@ import { ServerEffects } from './effects.js';
 import { Emulation } from './emulation.js';
 import type { Lifecycle } from './lifecycle.js';
 import { type Network, SystemNetwork } from './network.js';
+import { Rejections } from './rejections.js';
 import { Shutdown } from './shutdown.js';
 
 export interface ContextParts {
@@ -44,6 +45,7 @@ export class ServerContext {
   readonly clock: Clock;
   readonly log: LogWriter;
   readonly emulation: Emulation;
+  readonly rejections: Rejections;
   readonly disk: Disk;
   readonly network: Network;
   readonly random: Random;
@@ -81,7 +83,8 @@ export class ServerContext {
     this.config = config;
     this.clock = clock;
     this.log = log;
-    this.emulation = new Emulation(config.values, log);
+    this.rejections = new Rejections(log);
+    this.emulation = new Emulation(config.values, log, this.rejections);
     this.disk = disk ?? new SystemDisk();
     this.network = network ?? new SystemNetwork(new Tls(config, clock, log), config.values);
     this.random = new Random(seed ?? new SystemRandom().int(2 ** 53));

@@ -8,6 +8,7 @@ import { firstVersion, type Versioned, versionNumber } from '../../protocol/vers
 import { impliesModules, productOf, releaseOf } from '../config/parameters/emulate.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { LogWriter } from '../log/log.js';
+import type { Rejections } from './rejections.js';
 import { VERSION } from './version.js';
 
 /** The name and version that the server reports to clients. */
@@ -95,8 +96,6 @@ export class Emulation {
   /** The pinned release, such as `6.2.6`; null if `emulate` has no version. */
   readonly release: string | null;
   readonly profile: Profile;
-  /** Called with an explanation whenever a request uses a feature that the pinned version lacks. */
-  onMissing: ((text: string) => void) | null = null;
   /** Whether the replication stream comes from a Redis now, and whether it ever has. Each handshake tells. */
   followsRedis = false;
   hasFollowedRedis = false;
@@ -105,15 +104,16 @@ export class Emulation {
   private readonly log: LogWriter;
   /** Matches a field of `infoNames`, from the separator before it to the end of its line. */
   private readonly renamedFields: RegExp | null;
-  private readonly loggedFeatures = new Set<string>();
+  private readonly rejections: Rejections;
   private hasHinted = false;
 
-  constructor(values: ConfigValues, log: LogWriter) {
+  constructor(values: ConfigValues, log: LogWriter, rejections: Rejections) {
     this.name = productOf(values.emulate);
     this.release = releaseOf(values.emulate);
     this.values = values;
     this.profile = this.release === null ? PROFILES[this.name] : this.pinnedProfile(this.release);
     this.log = log;
+    this.rejections = rejections;
     const names = [...this.profile.infoNames.keys()].join('|');
     this.renamedFields = names === '' ? null : new RegExp(`(\r\n|,)(${names})([:=].*)`, 'g');
   }
@@ -160,10 +160,11 @@ export class Emulation {
     const other = this.name === 'redis' ? 'valkey' : 'redis';
     const product = firstVersion(feature, this.name) === null ? other : this.name;
     const version = firstVersion(feature, product)?.split('.', 2).join('.');
-    const text = `${title} needs ${PROFILES[product].identity.title} ${version} or later, but this server emulates ${this.values.emulate}`;
-    this.onMissing?.(text);
-    if (!this.loggedFeatures.has(title)) this.log.warning(text);
-    this.loggedFeatures.add(title);
+    this.rejections.report({
+      command: title,
+      reason: `needs ${PROFILES[product].identity.title} ${version} or later, but this server emulates ${this.values.emulate}`,
+      remedy: 'Do without it, or upgrade the production server and set emulate to its new version',
+    });
   }
 
   /** With `extended-redis-compatibility` Valkey too reports itself as Redis, because some clients accept nothing else. */

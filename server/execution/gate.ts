@@ -16,8 +16,7 @@ import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
 import type { Redirects } from '../cluster/redirects.js';
 import { type Demands, demandsOf } from '../command-table/demands.js';
-import { ModuleHints } from '../command-table/module-hints.js';
-import type { CommandEntry, CommandTable } from '../command-table/table.js';
+import type { CommandEntry } from '../command-table/table.js';
 import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
@@ -28,14 +27,15 @@ import type { Monitors } from '../pubsub/monitor.js';
 import type { DialectCommands } from '../redis/dialect-commands.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { Access } from './access.js';
+import type { Rules } from './rules.js';
 
 const ATTACK_LOG_PERIOD_MS = 60_000;
 const UNSAVED_LOG_PERIOD_MS = 10_000;
 
 /** The parts that may have a reason to refuse a request. */
 export interface GateParts {
-  readonly commands: CommandTable;
-  readonly dialectCommands: Pick<DialectCommands, 'unknown' | 'pinnedFor'>;
+  readonly dialectCommands: Pick<DialectCommands, 'moduleHints' | 'pinnedFor' | 'unknown'>;
+  readonly rules: Pick<Rules, 'appliesTo' | 'refuseDisabled' | 'refuseSlots'>;
   readonly access: Pick<Access, 'refuse'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
@@ -68,7 +68,6 @@ export class Gate {
 
   private readonly context: ServerContext;
   private readonly parts: GateParts;
-  private readonly moduleHints = new ModuleHints();
   private attackLoggedAtMs = -Infinity;
   private unsavedLoggedAtMs = -Infinity;
 
@@ -84,6 +83,9 @@ export class Gate {
     if (overRest) return overRest;
     if (entry === undefined) return this.refuseUnknown(client, request);
     if (!client.limits.authenticated && !entry.needsNoAuth) return NOAUTH;
+    const hasRules = parts.rules.appliesTo(client);
+    const disabled = hasRules && parts.rules.refuseDisabled(client, { entry, request }, false);
+    if (disabled) return disabled;
     const tooNew = parts.dialectCommands.pinnedFor(client)?.refuse(entry, request, false);
     if (tooNew) return tooNew;
     if (entry.subcommands !== null && request.argc > 1)
@@ -103,6 +105,8 @@ export class Gate {
         ? parts.replicaLimits.redirect(client, demands)
         : parts.redirects.refuse(client, entry, request, demands.isWrite);
     if (redirected !== null) return redirected;
+    const crossSlot = hasRules && parts.rules.refuseSlots(client, { entry, request });
+    if (crossSlot) return crossSlot;
     const isLoading = this.isRefusedWhileLoading(demands);
     if (context.busy !== null && !entry.isAllowBusy) return isLoading ? LOADING : context.busy;
     const refused = parts.maxmemory.refuse(client, demands, request);
@@ -140,6 +144,7 @@ export class Gate {
     if (parts.replicaLimits.isStale || parts.replicaLimits.redirects(client)) return false;
     if (parts.redirects !== null && !parts.redirects.beginTurn(client)) return false;
     if (parts.monitors.count > 0 || parts.tracking.clientCount > 0) return false;
+    if (parts.rules.appliesTo(client)) return false;
     return !context.arena.isOutOfMemory && !context.arena.hasUnusedPages;
   }
 
@@ -194,7 +199,7 @@ export class Gate {
       this.parts.clients.closeNow(client);
     }
     if (!client.limits.authenticated) return NOAUTH;
-    this.moduleHints.note(request, this.parts.commands, this.context.log);
+    this.parts.dialectCommands.moduleHints.note(client, request);
     return this.parts.dialectCommands.unknown(request) ?? unknownCommandOf(request);
   }
 

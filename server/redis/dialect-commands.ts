@@ -8,6 +8,7 @@ import { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
 import type { ClientCall } from '../clients/call.js';
 import type { Client } from '../clients/state/client.js';
+import { ModuleHints } from '../command-table/module-hints.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Emulation } from '../context/emulation.js';
@@ -54,6 +55,7 @@ export interface FailedAttempt {
 export class DialectCommands {
   /** Null if `emulate` has no version. */
   readonly pinned: PinnedVersion | null;
+  readonly moduleHints: ModuleHints;
   private readonly context: ServerContext;
   private readonly commands: CommandTable;
   /** Null in the default mode. */
@@ -62,6 +64,7 @@ export class DialectCommands {
   constructor(context: ServerContext, commands: CommandTable) {
     this.context = context;
     this.commands = commands;
+    this.moduleHints = new ModuleHints(context, commands);
     // A Sentinel has no data, and no such commands.
     const hasData = commands.originals.has('set');
     if (hasData && context.emulation.name === 'redis') {

@@ -178,6 +178,11 @@ export class Replication implements ReplicasHost {
     return replconf;
   }
 
+  /** Whether the client has begun the handshake of a replica. */
+  hasSentReplconf(client: Client): boolean {
+    return this.replconfs.has(client);
+  }
+
   /** The address under which a replica can be reached, as far as it is known. */
   addressOf({ clientId, replconf }: Replica): { readonly address: string; readonly port: number } {
     const client = this.parts.clients.get(clientId);

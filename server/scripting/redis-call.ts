@@ -23,6 +23,7 @@ import { ReplyWriter } from '../../protocol/reply.js';
 import { Request } from '../../protocol/request.js';
 import { LuaError } from '../../scripting/engine.js';
 import type { Machine } from '../../scripting/machine/machine.js';
+import { formatGeneral } from '../../scripting/machine/numbers.js';
 import { Table } from '../../scripting/machine/table.js';
 import type { Thread } from '../../scripting/machine/thread.js';
 import type { LuaValue } from '../../scripting/machine/values.js';
@@ -34,6 +35,7 @@ import { unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import type { Access } from '../execution/access.js';
 import type { Executor } from '../execution/executor.js';
+import type { Rules } from '../execution/rules.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { DialectCommands } from '../redis/dialect-commands.js';
 import { ScriptFlag } from './script-flags.js';
@@ -57,15 +59,23 @@ function mayExceedMaxmemory({ flags, hasWritten }: ScriptRun): boolean {
   return hasWritten || (flags !== null && (flags & ScriptFlag.allowOom) !== 0);
 }
 
+/** Before this version, a number became an argument with 17 significant digits, as in `1.7e+18`. */
+const SHORTEST_NUMBERS = { since: '7.2.0' };
+
 /** Formats a number as an argument: with all digits, and ignoring the sign of NaN. */
-function numberArgument(value: number): string {
+function numberArgument(value: number, call: ClientCall): string {
   // NaN is negative on x86, so C prints `-nan`.
-  return Number.isNaN(value) ? '-nan' : formatDouble(value);
+  if (Number.isNaN(value)) return '-nan';
+  return call.predates(SHORTEST_NUMBERS) ? formatGeneral(value, 17) : formatDouble(value);
 }
 
 export interface ScriptCallsParts {
   readonly commands: CommandTable;
-  readonly dialectCommands: Pick<DialectCommands, 'reworded' | 'pinned' | 'pinnedFor'>;
+  readonly dialectCommands: Pick<
+    DialectCommands,
+    'moduleHints' | 'reworded' | 'pinned' | 'pinnedFor'
+  >;
+  readonly rules: Pick<Rules, 'appliesTo' | 'refuseDisabled'>;
   readonly executor: Executor;
   readonly maxmemory: Maxmemory;
   readonly access: Access;
@@ -198,8 +208,15 @@ export class ScriptCalls {
   private perform(run: ScriptRun): Refusal | null {
     const { request, call } = this;
     const entry = this.parts.commands.resolve(request);
-    if (entry === undefined) return SCRIPT_UNKNOWN_COMMAND;
-    const tooNew = this.parts.dialectCommands.pinnedFor(this.client)?.refuse(entry, request, true);
+    const { dialectCommands, rules } = this.parts;
+    if (entry === undefined) {
+      dialectCommands.moduleHints.note(this.client, request);
+      return SCRIPT_UNKNOWN_COMMAND;
+    }
+    const disabled =
+      rules.appliesTo(this.client) && rules.refuseDisabled(this.client, { entry, request }, true);
+    if (disabled) return disabled;
+    const tooNew = dialectCommands.pinnedFor(this.client)?.refuse(entry, request, true);
     if (tooNew) return tooNew;
     if (entry.subcommands !== null && request.argc > 1) return unknownSubcommandOf(request);
     const refused = this.refuse(run, entry);
@@ -248,7 +265,7 @@ export class ScriptCalls {
       if (typeof value === 'string') args.text(value);
       else if (typeof value !== 'number') return SCRIPT_ARGUMENT_TYPE;
       else if (Number.isSafeInteger(value)) args.integer(value);
-      else args.text(numberArgument(value));
+      else args.text(numberArgument(value, this.call));
       request.push(start, args.used);
     }
     request.bytes = args.bytes;

@@ -23,12 +23,14 @@ import {
   writeWhileClusterReads,
 } from '../../protocol/refusals/scripts.js';
 import type { Request } from '../../protocol/request.js';
+import type { ClientCall } from '../clients/call.js';
 import type { Client } from '../clients/state/client.js';
 import type { QueuedRequest } from '../clients/state/command-queue.js';
 import type { Redirects } from '../cluster/redirects.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Gate } from '../execution/gate.js';
+import type { Rules } from '../execution/rules.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
@@ -40,6 +42,7 @@ export interface ScriptLimitsParts {
   readonly gate: Pick<Gate, 'diskRefusal'>;
   /** Null for a server without a cluster. */
   readonly redirects: Pick<Redirects, 'find' | 'isServedHere'> | null;
+  readonly rules: Rules;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;
   readonly replicaLimits: Pick<ReplicaLimits, 'isReadOnlyFor' | 'isStale'>;
   readonly replication: { readonly replicas: { readonly lacksMinReplicas: boolean } };
@@ -55,12 +58,18 @@ export class ScriptLimits {
   }
 
   /** The error for a script that must not start. @param flags - Null for a script without any. */
-  refuseStart(client: Client, flags: number | null): Refusal | null {
-    const { replicaLimits, replication } = this.parts;
+  refuseStart({ client, entry }: ClientCall, flags: number | null): Refusal | null {
+    const { replicaLimits, replication, rules } = this.parts;
     const { isStale } = replicaLimits;
     if (flags === null) return isStale ? MASTERDOWN : null;
-    const isInCluster = this.context.config.values.clusterEnabled;
-    if (isInCluster && (flags & ScriptFlag.noCluster) !== 0) return SCRIPT_WITHOUT_CLUSTER;
+    if ((flags & ScriptFlag.noCluster) !== 0) {
+      const { clusterEnabled, requireSameSlot } = this.context.config.values;
+      if (clusterEnabled) return SCRIPT_WITHOUT_CLUSTER;
+      if (requireSameSlot && entry !== null && rules.appliesTo(client)) {
+        rules.reportNoCluster(entry);
+        return SCRIPT_WITHOUT_CLUSTER;
+      }
+    }
     if (isStale && (flags & ScriptFlag.allowStale) === 0) return STALE_SCRIPT;
     if ((flags & ScriptFlag.noWrites) !== 0) return null;
     if (replicaLimits.isReadOnlyFor(client)) return READONLY_SCRIPT;
@@ -85,25 +94,40 @@ export class ScriptLimits {
   }
 
   /**
-   * In a cluster: the error for a command whose keys are not served here, or in another slot than those before. A
-   * script without flags may use several slots.
+   * The error for a command whose keys the cluster or a rule forbids.
    *
    * @param caller - The client that runs the script's commands.
    */
   refuseKeys(run: ScriptRun, caller: Client, called: QueuedRequest): Refusal | null {
+    const { rules } = this.parts;
+    const refused = this.refuseInCluster(run, caller, called);
+    if (refused !== null || !rules.appliesTo(caller)) return refused;
+    return this.refuseLikeCluster(run, caller, called) ?? rules.refuseUndeclared(run, called);
+  }
+
+  /** For `require-same-slot`: as `refuseInCluster`, on a node that has all slots. */
+  private refuseLikeCluster(run: ScriptRun, caller: Client, called: QueuedRequest): Refusal | null {
+    const { rules } = this.parts;
+    if (!this.context.config.values.requireSameSlot) return null;
+    const slot = rules.slotOf(caller, [called]);
+    if (slot === undefined) return null;
+    const refused = slot === null ? SCRIPT_KEY_ELSEWHERE : refuseOtherSlot(run, slot);
+    if (refused !== null) rules.reportSlots(called.entry, true);
+    return refused;
+  }
+
+  /** The error for a command whose keys are not served here, or are in another slot than those before. */
+  private refuseInCluster(run: ScriptRun, caller: Client, called: QueuedRequest): Refusal | null {
     const { redirects } = this.parts;
     if (redirects === null || run.client.isPrimary || run.loadingReply !== null) return null;
     const { entry, request } = called;
-    const mayMix = run.flags === null || (run.flags & ScriptFlag.allowCrossSlotKeys) !== 0;
-    if (mayMix && redirects.isServedHere(entry, request)) return null;
+    if (mayMixSlots(run) && redirects.isServedHere(entry, request)) return null;
     const found = redirects.find(caller.options, [called], caller.db, entry.isWrite);
     if (found === null) return null;
     const { route, slot } = found;
     if (route.type === 'down') return callWhileClusterDown(entry.fullName);
     if (route.type === 'readsOnly') return writeWhileClusterReads(entry.fullName);
-    if (route.type !== 'here') return SCRIPT_KEY_ELSEWHERE;
-    run.slot ??= declaredSlot(run.request) ?? slot;
-    return mayMix || run.slot === slot ? null : SCRIPT_IN_SEVERAL_SLOTS;
+    return route.type === 'here' ? refuseOtherSlot(run, slot) : SCRIPT_KEY_ELSEWHERE;
   }
 
   private refuseUnsaved(client: Client): Refusal | null {
@@ -113,6 +137,16 @@ export class ScriptLimits {
     if (rdbSave.refusesWrites) return scriptNotSaved(server);
     return aof.diskError === null ? null : scriptNotSaved(server, aof.diskError);
   }
+}
+
+/** A script without flags may use several slots, one for each command. */
+function mayMixSlots({ flags }: ScriptRun): boolean {
+  return flags === null || (flags & ScriptFlag.allowCrossSlotKeys) !== 0;
+}
+
+function refuseOtherSlot(run: ScriptRun, slot: number | null): Refusal | null {
+  run.slot ??= declaredSlot(run.request) ?? slot;
+  return mayMixSlots(run) || run.slot === slot ? null : SCRIPT_IN_SEVERAL_SLOTS;
 }
 
 /** The slot of the keys that EVAL or FCALL declares; null without any. */

@@ -79,6 +79,9 @@ export interface Runnable {
   readonly watcher?: ScriptWatcher;
 }
 
+/** Before this version, each script got the same numbers from `math.random`. */
+const VARYING_RANDOM = { since: '7.0.0' };
+
 export interface ScriptsParts extends ScriptLimitsParts {
   readonly commands: CommandTable;
   readonly dialectCommands: ScriptCallsParts['dialectCommands'];
@@ -375,7 +378,7 @@ export class Scripts implements ScriptHost {
     readOnlyCall: boolean,
   ): void {
     const { flags } = runnable;
-    const refused = call.mustObey ? null : this.limits.refuseStart(call.client, flags);
+    const refused = call.mustObey ? null : this.limits.refuseStart(call, flags);
     if (refused !== null) throw refused;
     const neverWrites = flags !== null && (flags & ScriptFlag.noWrites) !== 0;
     if (readOnlyCall && flags !== null && !neverWrites) throw SCRIPT_MAY_WRITE;
@@ -394,6 +397,7 @@ export class Scripts implements ScriptHost {
     this.run = run;
     this.parts.unitTime.begin(run.startMs);
     this.calls.begin(run);
+    if (call.predates(VARYING_RANDOM)) this.random.seed(0);
     this.runSlice(run, () => engine.start(runnable.callee, runnable.args));
     // The commands of the script are propagated instead.
     if (this.run === null) call.effects.propagateNothing();

@@ -25,6 +25,7 @@ import type { ServerContext } from '../context/context.js';
 import type { Emulation } from '../context/emulation.js';
 import { textFor } from '../redis/commands/texts.js';
 import { type MissingFeature, OlderCommand } from './older-command.js';
+import { withOlderInfo } from './older-info.js';
 import { hideNewerApi } from './older-lua.js';
 import { runWithOlderReply } from './older-reply.js';
 import { olderTexts } from './older-texts.js';
@@ -117,8 +118,9 @@ export class PinnedVersion {
     words: RequestArguments,
     script: boolean,
   ): MissingFeature[] {
-    const cluster = this.context.config.values.clusterEnabled;
-    const missing = older.missingIn(words, { script, cluster, standalone: !cluster });
+    const { clusterEnabled, requireSameSlot } = this.context.config.values;
+    const cluster = clusterEnabled || requireSameSlot;
+    const missing = older.missingIn(words, { script, cluster, standalone: !clusterEnabled });
     const command = older.isCheckedEarly ? this.missingCommand(older, words.request, script) : null;
     return command === null ? missing : [command, ...missing];
   }
@@ -203,7 +205,8 @@ export class PinnedVersion {
     const subcommands = command.subcommands?.flatMap(
       (subcommand) => this.describe(subcommand) ?? [],
     );
-    return { ...command, spec: older.olderSpec(), ...(subcommands && { subcommands }) };
+    const spec = withOlderInfo(older.olderSpec(), this.emulation);
+    return { ...command, spec, ...(subcommands && { subcommands }) };
   }
 
   /** An error in the wording of the pinned version. */

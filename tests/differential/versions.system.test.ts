@@ -94,7 +94,7 @@ const TEMPLATES = [
 /** They need other servers, payloads or time, or describe the implementation. */
 const NOT_SENT = /^(migrate|wait|waitaof|restore|pfdebug|pfselftest|.*\|help|object|xgroup|xinfo)$/;
 
-/** Where the real server behaves differently, and docs/versions.md says so. Each matches a reported line. */
+/** Where the real server behaves differently, and docs/production.md says so. Each matches a reported line. */
 const EXCUSED: Readonly<Record<string, RegExp>> = {
   'the size of a page depends on the encoding': /^\S+ .?scan .*count.* ours [^-]*\| real [^-]*$/,
   'invalid arguments are rejected even if the key is missing':
@@ -124,6 +124,35 @@ const LEFT_OUT = [
 /** Entries of COMMAND that differ: internal commands, modules, and the unsupported features of docs/redis.md. */
 const OTHER_COMMANDS =
   /^(\w+\.|V|ar[a-z]+ |xcfgset|xidmprecord|trimslots|hotkeys\|st|cluster\|migration)|^(pfdebug|psync|xtrim|quit|post|host:) .* 7$/;
+
+/** The differences in COMMAND that docs/production.md names. Each matches a line of `factsOf`. */
+const NOT_ROUTED_BY = [
+  / flag (?!(readonly|write|movablekeys|pubsub|admin|fast|asking)$)/,
+  / access /,
+  /^redis@(6..|7.[02]) .* category /,
+  / tip nondeterministic_output$/,
+  / hotkeys\|\w+ tip /,
+];
+
+/** Each fact in a reply to COMMAND, as a line. */
+function factsOf(commands, facts = new Set<string>()): Set<string> {
+  for (const info of commands) {
+    const [name, arity, flags, first, last, step, categories, tips = [], keys = [], inner = []] =
+      info;
+    const lines = [
+      `${arity} ${info.length}`,
+      `keys ${first} ${last} ${step}`,
+      ...flags.map((flag) => `flag ${flag}`),
+      ...categories.map((category) => `category ${category}`),
+      ...tips.map((tip) => `tip ${tip}`),
+      ...keys.flatMap((spec, i) => [`access ${i} ${spec.at(-5)}`, `spec ${i} ${spec.slice(-4)}`]),
+    ];
+    if (!OTHER_COMMANDS.test(`${name} ${lines[0]}`))
+      for (const line of lines) facts.add(`${name} ${line}`);
+    factsOf(inner, facts);
+  }
+  return facts;
+}
 
 async function ask(wire: WireConnection, requests: readonly Words[]): Promise<string[]> {
   return (await wire.pipeline(requests)).map((reply) => reply.toString('latin1'));
@@ -233,15 +262,33 @@ for (const emulate of EMULATE_VALUES.filter((value) => value.includes('@'))) {
     }
   });
 
-  t.test(`${emulate} has the commands, subcommands and arities of the real one`, async (t) => {
+  t.test(`${emulate} describes its commands as the real one does`, async (t) => {
     const wires = await startBoth(t, emulate);
     if (wires === null) return;
-    const flat = (commands) =>
-      commands.flatMap((info) => [`${info[0]} ${info[1]} ${info.length}`, ...flat(info[9] ?? [])]);
     const [ours, real] = await Promise.all(
-      wires.map(async (wire) => flat(await decoded(wire, 'COMMAND'))),
+      wires.map(async (wire) => factsOf(await decoded(wire, 'COMMAND'))),
     );
-    const compared = (lines: string[]) => lines.filter((line) => !OTHER_COMMANDS.test(line)).sort();
-    t.strictSame(compared(ours), compared(real));
+    const differences = [
+      ...[...ours].filter((fact) => !real.has(fact)).map((fact) => `${emulate} ours ${fact}`),
+      ...[...real].filter((fact) => !ours.has(fact)).map((fact) => `${emulate} real ${fact}`),
+    ];
+    t.strictSame(
+      differences.filter((line) => !NOT_ROUTED_BY.some((pattern) => pattern.test(line))),
+      [],
+    );
+    t.ok(real.size > 1000);
+  });
+
+  t.test(`${emulate} has the numbers of the real one in scripts`, async (t) => {
+    const wires = await startBoth(t, emulate);
+    if (wires === null) return;
+    const numbers = ['1.7e18', '0.1', '1e17', '3e15', '1e19', '1/3', '-2.5e-7', '1/0'];
+    const all = [
+      ...[1, 2].map(() => ['EVAL', 'return math.random(1000000000)', '0']),
+      ...numbers.map((number) => ['EVAL', `return redis.call('ECHO', ${number})`, '0']),
+      ['CLUSTER', 'KEYSLOT', 'a'],
+    ];
+    const [ours, real] = await Promise.all(wires.map((wire) => ask(wire, all)));
+    t.strictSame(ours, real);
   });
 }

@@ -38,10 +38,10 @@ export const REQUESTS: readonly (readonly [line: string, redis: number, valkey?:
   ['CLIENT SETINFO LIB-NAME a', 7.2],
   ['HTTL k FIELDS 1 f', 7.4, 9],
   ['HGETDEL k FIELDS 1 f', 8, 9.1],
-  ['XDELEX k IDS 1 1', 8.2, NEVER],
+  ['XDELEX k IDS 1 1', 8.2, 9.2],
   ['MSETEX 1 k v', 8.4, 9.1],
   ['DELIFEQ k v', NEVER, 9],
-  ['ACL ROLES', NEVER],
+  ['ACL ROLES', NEVER, 9.2],
   // Options.
   ['SET k v EX 9 GET', 6.2],
   ['LPOP k 1', 6.2],
@@ -66,7 +66,7 @@ export const REQUESTS: readonly (readonly [line: string, redis: number, valkey?:
   ['XTRIM k MAXLEN 1; XADD k ACKED * f v', 8.2, NEVER],
   [`${GROUP}; XREADGROUP CLAIM 0 GROUP g c STREAMS k >`, 8.4, NEVER],
   ['ZUNION 2 a b WEIGHTS 1 2 AGGREGATE COUNT', 8.8, NEVER],
-  ['MOVE k 1 REPLACE', NEVER],
+  ['MOVE k 1 REPLACE', NEVER, 9.2],
   // Argument forms.
   ['HELLO', 6.2],
   ['XRANGE k - (2', 6.2],

@@ -108,7 +108,7 @@ export class Client {
     return this.blocked || this.paused || this.input.end > 0 || this.closing || this.closed;
   }
 
-  /** Whether a pinned version applies to its requests. It does not to a primary, the AOF, the console or the test API. */
+  /** Whether a pinned version and the rules apply to it. They do not to a primary, the AOF, the console or the test API. */
   get isVersionChecked(): boolean {
     const { mustObey, transport } = this.origin;
     return !mustObey && transport !== null && !transport.isWebSocket && !transport.isInternal;

@@ -7,6 +7,7 @@ import { NO_CLUSTER } from '../../../protocol/refusals/cluster.js';
 import { unknownNode } from '../../../protocol/refusals/cluster-commands.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { CommandSpec } from '../../../protocol/spec.js';
+import type { Change } from '../../../protocol/versions.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import type { ServerCall } from '../../server.js';
 
@@ -16,6 +17,11 @@ export const ADMINISTRATION = {
   flags: ['admin', 'stale', 'no_async_loading'],
   acl: ['dangerous'],
 } as const satisfies Partial<CommandSpec>;
+
+/** The change that made a command work on a standalone server too. */
+export function withoutCluster(since: string): Change {
+  return { since, form: { title: 'outside a cluster', onlyIn: 'standalone', error: NO_CLUSTER } };
+}
 
 /** Runs a command on a node. */
 export type NodeCommand = (call: ServerCall, cluster: ServerCluster) => void;

@@ -5,8 +5,8 @@
 import { type Command, command } from '../../../datatypes/command/command.js';
 import { NO_CLUSTER } from '../../../protocol/refusals/cluster.js';
 import type { CommandSpec } from '../../../protocol/spec.js';
-import type { Change } from '../../../protocol/versions.js';
 import type { ServerCall } from '../../server.js';
+import { withoutCluster } from './in-cluster.js';
 
 const MODE = {
   group: 'cluster',
@@ -17,16 +17,11 @@ const MODE = {
   complexity: 'O(1)',
 } as const satisfies Partial<CommandSpec>;
 
-const WITHOUT_CLUSTER: Change = {
-  since: '8.0.0',
-  form: { title: 'outside a cluster', onlyIn: 'standalone', error: NO_CLUSTER },
-};
-
 const readonly = command(
   {
     ...MODE,
     name: 'readonly',
-    changes: [WITHOUT_CLUSTER],
+    changes: [withoutCluster('8.0.0')],
     summary: 'Allows this connection to read from a cluster replica.',
   },
   (call: ServerCall) => {
@@ -39,7 +34,7 @@ const readwrite = command(
   {
     ...MODE,
     name: 'readwrite',
-    changes: [{ ...WITHOUT_CLUSTER, removedIn: '7.0.0' }],
+    changes: [{ ...withoutCluster('8.0.0'), removedIn: '7.0.0' }],
     summary: 'Turns off READONLY mode for this connection.',
   },
   (call: ServerCall) => {

@@ -31,7 +31,13 @@ import {
 import { block, integer, oneOf, text, word } from '../../../protocol/spec.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import type { ServerCall } from '../../server.js';
-import { ADMINISTRATION, hasKeys, inCluster, type NodeCommand } from './in-cluster.js';
+import {
+  ADMINISTRATION,
+  hasKeys,
+  inCluster,
+  type NodeCommand,
+  withoutCluster,
+} from './in-cluster.js';
 import { replyWhenSaved } from './saved-reply.js';
 import { setSlot } from './set-slot.js';
 
@@ -233,6 +239,7 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       flags: ['stale'],
       args: [text('key')],
       complexity: 'O(N) for a key of N bytes.',
+      changes: [withoutCluster('9.1.0')],
       summary: 'Calculates which slot a key hashes to.',
     },
     (call) => {

@@ -235,6 +235,19 @@ export function addresses(defaultValue: string, max: number) {
   return parameter;
 }
 
+/** Commands and subcommands, such as `keys config|set`, in lower case. */
+export function commandNames(): Parameter<readonly string[]> {
+  return {
+    default: '',
+    manyWords: true,
+    read(words) {
+      const value = words.join(' ').toLowerCase().match(/\S+/g) ?? [];
+      return { value, text: value.join(' ') };
+    },
+    lines: ({ text }) => (text === '' ? [] : [quoted(text)]),
+  };
+}
+
 /** Web origins such as `https://valkey.example.com`, or a port such as `:8081` for that port of the same host. */
 export function origins(): Parameter<readonly string[]> {
   const isOrigin = (word: string) =>

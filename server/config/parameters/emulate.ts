@@ -17,13 +17,14 @@ const RELEASES = {
   'valkey@8.1': '8.1.1',
   'valkey@9.0': '9.0.3',
   'valkey@9.1': '9.1.2',
+  'valkey@9.2': '9.2.0',
 } satisfies Record<Exclude<Emulate, 'valkey' | 'redis'>, string>;
 
 /** The server to behave like. With a version, requests that this version does not support are rejected. */
 export type Emulate =
   | 'valkey'
   | 'redis'
-  | `valkey@${'7.2' | '8.0' | '8.1' | '9.0' | '9.1'}`
+  | `valkey@${'7.2' | '8.0' | '8.1' | '9.0' | '9.1' | '9.2'}`
   | `redis@${'6.0' | '6.2' | '7.0' | '7.2' | '7.4' | '8.0' | '8.2' | '8.4' | '8.6' | '8.8'}`;
 
 /** @internal */

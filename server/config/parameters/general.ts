@@ -1,7 +1,13 @@
 /** Parameters of the process: log, monitoring, scripts, limits of the machine. */
 
 import { localeName, titleTemplate } from './checks.js';
-import { directory, percentiles, scoreAdjustments, shutdownOptions } from './composite.js';
+import {
+  commandNames,
+  directory,
+  percentiles,
+  scoreAdjustments,
+  shutdownOptions,
+} from './composite.js';
 import { EMULATE_VALUES } from './emulate.js';
 import { INT_MAX, LONG_MAX, since, withoutEffect } from './parameter.js';
 import { adjusted, bool, integer, oneOf, optionalText, text, threshold } from './types.js';
@@ -40,6 +46,11 @@ export const general = {
   'crash-log-enabled': bool(true),
   'extended-redis-compatibility': bool(false),
   emulate: oneOf(EMULATE_VALUES, 'valkey', { immutable: true, since: 'valkey-ts' }),
+  ...since('valkey-ts', {
+    'require-same-slot': bool(false),
+    'require-declared-keys': bool(false),
+    'disabled-commands': commandNames(),
+  }),
 
   'commandlog-execution-slower-than': integer(-1, LONG_MAX, 10_000, {
     alias: 'slowlog-log-slower-than',

@@ -9,6 +9,7 @@ import type { Request } from '../../../protocol/request.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../../clients/state/client.js';
 import { type SecretArguments, secretArguments } from '../../command-table/redaction.js';
 import type { CommandEntry } from '../../command-table/table.js';
+import { sentenceOf } from '../../context/rejections.js';
 import type { Server } from '../../server.js';
 import { MAX_PART_BYTES, ReplyTap } from './reply-tap.js';
 
@@ -66,8 +67,8 @@ export class Recorder {
   }
 
   private observe(): void {
-    const { emulation, keyspace } = this.server.context;
-    emulation.onMissing = (text) => this.note(text);
+    const { keyspace, rejections } = this.server.context;
+    rejections.listener = (one) => this.note(`${sentenceOf(one)}. ${one.remedy}.`);
     const observer = keyspace.observer;
     const expired: KeyspaceObserver['expired'] = (database, ref) => {
       this.note('expired', database.id, [shortened(keyspace.entries.key(ref))]);

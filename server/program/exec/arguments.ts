@@ -10,6 +10,7 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly command: readonly [string, ...string[]];
   /** Has the values of `parameters`, and the settings of modules. */
   readonly config: Config;
+  readonly isStrict: boolean;
 }
 
 const HELP = `
@@ -37,6 +38,7 @@ export function readArguments(args: readonly string[]): ExecArguments {
     .description('Starts a server, runs the command, and exits with its exit code.')
     .option('--dir <path>', 'keep the data in this directory between runs (default: keep nothing)')
     .option('--port <number>', 'TCP port on 127.0.0.1 (default: a free one)')
+    .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
     .helpOption('-h, --help', 'print this help and exit')
     .addHelpText('after', HELP)
     .showHelpAfterError('Usage: valkey-ts exec [server options] -- command [argument ...]')
@@ -44,7 +46,8 @@ export function readArguments(args: readonly string[]): ExecArguments {
     .allowExcessArguments();
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   const [file, ...rest] = args.slice(end + 1);
-  const own = program.parse(args.slice(0, end), { from: 'user' }).opts<Record<string, string>>();
+  program.parse(args.slice(0, end), { from: 'user' });
+  const { strict, ...own } = program.opts<Record<string, string>>();
   if (!file) program.error("error: missing the command to run, which must follow '--'");
   const reject = (what: string) => program.error(`error: exec does not support ${what}`);
   if (program.args.includes('--sentinel')) reject('--sentinel');
@@ -61,5 +64,5 @@ export function readArguments(args: readonly string[]): ExecArguments {
     readStdin: () => '',
   });
   if (loaded.shardLines.join !== undefined) reject('--join');
-  return { ...loaded, command: [file, ...rest], config };
+  return { ...loaded, command: [file, ...rest], config, isStrict: Boolean(strict) };
 }

@@ -25,6 +25,7 @@ import {
 import { readArguments } from './arguments.js';
 import { runCommand } from './command.js';
 import { type RunningServer, saveAll, startDescribed } from './servers.js';
+import { summaryOf } from './summary.js';
 
 const PRELOAD = 'preload.js';
 
@@ -58,9 +59,13 @@ export async function exec(given: readonly string[]): Promise<void> {
     }
     void runCommand(args.command, environmentFor(servers, file, temporary), tell).then(
       async (code) => {
+        const summary = summaryOf(servers);
         const isSaved = await saveAll(servers);
+        if (summary !== '') tell(summary);
         if (!isSaved) tell('the data could not be saved');
-        process.exit(isSaved ? code : code || 1);
+        const isRejected = args.isStrict && summary !== '';
+        if (isRejected && code === 0) tell('the run fails because of --strict');
+        process.exit(code || Number(isRejected || !isSaved));
       },
     );
   } catch (error) {

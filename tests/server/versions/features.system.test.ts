@@ -76,7 +76,8 @@ t.test('the report names the version for each rejected request', async (t) => {
   await t.rejects(call('EXPIRE', 'k', 1, 'GT'), /wrong number/);
   await t.rejects(call('EVAL', "redis.call('expire', 'k', 1, 'gt')", 0), /Wrong number/);
   const { events } = recordingIn(server.report(join(temporaryFolder(t), 'report.html')));
-  const note = 'EXPIRE with GT needs Redis 7.0 or later, but this server emulates redis@6.0';
+  const note =
+    'EXPIRE with GT needs Redis 7.0 or later, but this server emulates redis@6.0. Do without it, or upgrade the production server and set emulate to its new version.';
   t.strictSame(events.map(({ text, words }) => text ?? words[0]).sort(), [
     'EVAL',
     'EXPIRE',
