@@ -107,6 +107,7 @@ export class Redirects {
           this.databaseIn(queued) ?? db,
           isWrite,
         );
+    if (transaction !== null) transaction.slot = found?.slot ?? null;
     return found === null ? null : this.refusalFor(client, found.route);
   }
 

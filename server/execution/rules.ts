@@ -119,7 +119,9 @@ export class Rules {
   refuseSlots(client: Client, requested: QueuedRequest): Refusal | null {
     const { entry } = requested;
     if (!this.values.requireSameSlot || !mayHaveKeys(entry.command)) return null;
-    if (this.slotOf(client, requestsOf(client, requested)) !== null) return null;
+    const slot = this.slotOf(client, requestsOf(client, requested));
+    if (client.transaction !== null) client.transaction.slot = slot ?? null;
+    if (slot !== null) return null;
     this.report(titleOf(entry), SEVERAL_SLOTS);
     return CROSS_SLOT;
   }

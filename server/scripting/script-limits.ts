@@ -145,7 +145,8 @@ function mayMixSlots({ flags }: ScriptRun): boolean {
 }
 
 function refuseOtherSlot(run: ScriptRun, slot: number | null): Refusal | null {
-  run.slot ??= declaredSlot(run.request) ?? slot;
+  // A script without keys is bound to the slot of its transaction.
+  run.slot ??= declaredSlot(run.request) ?? run.client.transaction?.slot ?? slot;
   return mayMixSlots(run) || run.slot === slot ? null : SCRIPT_IN_SEVERAL_SLOTS;
 }
 

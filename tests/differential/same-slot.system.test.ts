@@ -1,5 +1,6 @@
-/** `require-same-slot` accepts and rejects what a Valkey cluster with one node does. */
+/** `require-same-slot`, and a cluster of ours, accept and reject what a Valkey cluster with one node does. */
 import t, { type Test } from 'tap';
+import { createCluster } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { runSize } from '../helpers/long-run.js';
 import { needVersion } from '../helpers/reference.js';
@@ -43,7 +44,9 @@ async function compare(t: Test, version: string, mayCallsCross: boolean) {
   await real.wire.send(['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']);
   await until(async () => /cluster_state:ok/.test(`${await real.wire.send(['CLUSTER', 'INFO'])}`));
   const { port } = await startServer(t, { listen: true, config: { 'require-same-slot': true } });
-  const wires = [closing(t, await connect(port)), real.wire];
+  const cluster = closing(t, await createCluster({ shards: 1 }));
+  const own = [port, cluster.nodes[0].port].map(async (one) => closing(t, await connect(one)));
+  const wires = [...(await Promise.all(own)), real.wire];
   const random = seeded(t);
   const some = (most, make) => Array.from({ length: random.int(most + 1) }, make);
   const key = () => oneOf(random, KEYS);
@@ -81,14 +84,15 @@ async function compare(t: Test, version: string, mayCallsCross: boolean) {
   const seen = new Set<string>();
   for (let i = 0; i < runSize(3000, 20_000); i++) {
     const requests = [...(i % 20 === 0 ? [['FLUSHALL']] : []), ...oneOf(random, ways)()];
-    const [ours, theirs] = await Promise.all(
+    const [ours, ofNode, theirs] = await Promise.all(
       wires.map(async (wire) =>
         (await wire.pipeline(requests))
           .join('')
           .replace(BEFORE_9_1, 'Attempted to access a non local key in a cluster node'),
       ),
     );
-    if (ours !== theirs) return void t.equal(ours, theirs, JSON.stringify(requests));
+    if (ours !== theirs || ofNode !== theirs)
+      return void t.strictSame([ours, ofNode], [theirs, theirs], JSON.stringify(requests));
     for (const [kind] of ours.matchAll(/CROSSSLOT|EXECABORT|non local|not hash|no-cluster|denied/g))
       seen.add(kind);
   }

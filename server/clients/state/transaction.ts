@@ -36,6 +36,8 @@ export class Transaction {
   demands = new SumOfDemands();
   /** The database that the last queued SELECT chooses; -1 without one. */
   selected = -1;
+  /** The hash slot of the last EXEC or script whose keys were checked; null if it had none. */
+  slot: number | null = null;
   /** Size of the requests from MULTI on, in RESP. */
   private wireBytes = 0;
   private readonly copies: RequestCopies;
