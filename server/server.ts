@@ -36,7 +36,7 @@ import { BlockedClients } from './execution/blocked-clients.js';
 import { Executor } from './execution/executor.js';
 import { Gate } from './execution/gate.js';
 import { HotKeys } from './execution/hot-keys.js';
-import { Rules } from './execution/rules.js';
+import { ProductionRules } from './execution/rules.js';
 import { UnitTime } from './execution/unit-time.js';
 import { WatchedKeys } from './execution/watched-keys.js';
 import type { IoThreads } from './io-threads/io-threads.js';
@@ -123,7 +123,7 @@ export class Server {
   readonly lifecycle: ServerLifecycle;
   readonly commands: CommandTable;
   readonly dialectCommands: DialectCommands;
-  readonly rules: Rules;
+  readonly rules: ProductionRules;
   readonly commandLog: CommandLog;
   readonly rates = new Rates();
   readonly threadTime = new ThreadTime();
@@ -205,7 +205,7 @@ export class Server {
     this.context = context;
     this.commands = parts.commands;
     this.dialectCommands = new DialectCommands(context, parts.commands);
-    this.rules = new Rules(context, this);
+    this.rules = new ProductionRules(context, this);
     this.commandLog = new CommandLog(context.config.values, context.arena);
 
     this.clients = new Clients(context, this);

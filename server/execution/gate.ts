@@ -27,7 +27,7 @@ import type { Monitors } from '../pubsub/monitor.js';
 import type { DialectCommands } from '../redis/dialect-commands.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
 import type { Access } from './access.js';
-import type { Rules } from './rules.js';
+import type { ProductionRules } from './rules.js';
 
 const ATTACK_LOG_PERIOD_MS = 60_000;
 const UNSAVED_LOG_PERIOD_MS = 10_000;
@@ -35,7 +35,7 @@ const UNSAVED_LOG_PERIOD_MS = 10_000;
 /** The parts that may have a reason to refuse a request. */
 export interface GateParts {
   readonly dialectCommands: Pick<DialectCommands, 'moduleHints' | 'pinnedFor' | 'unknown'>;
-  readonly rules: Pick<Rules, 'appliesTo' | 'refuseDisabled' | 'refuseSlots'>;
+  readonly rules: Pick<ProductionRules, 'appliesTo' | 'refuseDisabled' | 'refuseSlots'>;
   readonly access: Pick<Access, 'refuse'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
@@ -199,7 +199,7 @@ export class Gate {
       this.parts.clients.closeNow(client);
     }
     if (!client.limits.authenticated) return NOAUTH;
-    this.parts.dialectCommands.moduleHints.note(client, request);
+    this.parts.dialectCommands.moduleHints.note(request, client.isVersionChecked);
     return this.parts.dialectCommands.unknown(request) ?? unknownCommandOf(request);
   }
 

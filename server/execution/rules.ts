@@ -19,9 +19,14 @@ import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Rejection } from '../context/rejections.js';
-import type { ScriptRun } from '../scripting/script-run.js';
 
 type Explanation = Omit<Rejection, 'command'>;
+
+interface RunningScript {
+  /** The EVAL or FCALL. */
+  readonly request: Request;
+  declaredKeys: ReadonlySet<string> | null;
+}
 
 const SEVERAL_SLOTS: Explanation = {
   reason: 'uses keys of several hash slots, which require-same-slot forbids',
@@ -43,20 +48,20 @@ const DISABLED: Explanation = {
 /** Servers send these to each other before they are known as a replica or as the source of a slot migration. */
 const BETWEEN_SERVERS = ['replconf', 'cluster|syncslots'];
 
-export interface RulesParts {
+export interface ProductionRulesParts {
   readonly commands: CommandTable;
   /** Made later than this. */
   readonly replication: { hasSentReplconf(client: Client): boolean };
 }
 
-export class Rules {
+export class ProductionRules {
   private readonly context: ServerContext;
   private readonly values: ConfigValues;
-  private readonly parts: RulesParts;
+  private readonly parts: ProductionRulesParts;
   /** The result of `withoutDisabled`, and the commands that it was made from. */
   private described: { readonly source: unknown; readonly table: CommandTable } | null = null;
 
-  constructor(context: ServerContext, parts: RulesParts) {
+  constructor(context: ServerContext, parts: ProductionRulesParts) {
     this.context = context;
     this.values = context.config.values;
     this.parts = parts;
@@ -132,7 +137,7 @@ export class Rules {
   }
 
   /** The error for a command of a script that uses a key which the script was not given; otherwise null. */
-  refuseUndeclared(run: ScriptRun, { entry, request }: QueuedRequest): Refusal | null {
+  refuseUndeclared(run: RunningScript, { entry, request }: QueuedRequest): Refusal | null {
     if (!this.values.requireDeclaredKeys || !mayHaveKeys(entry.command)) return null;
     run.declaredKeys ??= declaredKeysOf(run.request);
     const words = Object.assign(new RequestArguments(), { request });

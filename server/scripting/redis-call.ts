@@ -35,7 +35,7 @@ import { unknownSubcommandOf } from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import type { Access } from '../execution/access.js';
 import type { Executor } from '../execution/executor.js';
-import type { Rules } from '../execution/rules.js';
+import type { ProductionRules } from '../execution/rules.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
 import type { DialectCommands } from '../redis/dialect-commands.js';
 import { ScriptFlag } from './script-flags.js';
@@ -75,7 +75,7 @@ export interface ScriptCallsParts {
     DialectCommands,
     'moduleHints' | 'reworded' | 'pinned' | 'pinnedFor'
   >;
-  readonly rules: Pick<Rules, 'appliesTo' | 'refuseDisabled'>;
+  readonly rules: Pick<ProductionRules, 'appliesTo' | 'refuseDisabled'>;
   readonly executor: Executor;
   readonly maxmemory: Maxmemory;
   readonly access: Access;
@@ -210,7 +210,7 @@ export class ScriptCalls {
     const entry = this.parts.commands.resolve(request);
     const { dialectCommands, rules } = this.parts;
     if (entry === undefined) {
-      dialectCommands.moduleHints.note(this.client, request);
+      dialectCommands.moduleHints.note(request, this.client.isVersionChecked);
       return SCRIPT_UNKNOWN_COMMAND;
     }
     const disabled =

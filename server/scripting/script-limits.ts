@@ -30,7 +30,7 @@ import type { Redirects } from '../cluster/redirects.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Gate } from '../execution/gate.js';
-import type { Rules } from '../execution/rules.js';
+import type { ProductionRules } from '../execution/rules.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { ReplicaLimits } from '../replication/replica/limits.js';
@@ -42,7 +42,7 @@ export interface ScriptLimitsParts {
   readonly gate: Pick<Gate, 'diskRefusal'>;
   /** Null for a server without a cluster. */
   readonly redirects: Pick<Redirects, 'find' | 'isServedHere'> | null;
-  readonly rules: Rules;
+  readonly rules: ProductionRules;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;
   readonly replicaLimits: Pick<ReplicaLimits, 'isReadOnlyFor' | 'isStale'>;
   readonly replication: { readonly replicas: { readonly lacksMinReplicas: boolean } };

@@ -1,7 +1,7 @@
 /** Upstash has every command, so a caller of the REST API is told what an unknown one needs here. */
 
 import { RequestWriter } from '../../../protocol/request-writer.js';
-import { missingModule } from '../../command-table/module-hints.js';
+import { missingModule } from '../../command-table/missing-module.js';
 import { leftOutCommand } from '../../redis/left-out.js';
 import type { Server } from '../../server.js';
 import { NULL_ARGUMENT } from './request.js';

@@ -49,7 +49,8 @@ const entryOf = (name: string) => COMMANDS.named(name) as CommandEntry;
 /** Parts for a gate that refuses nothing, except for the given ones. */
 function openParts(reasons: Partial<GateParts> = {}): GateParts {
   return {
-    dialectCommands: { pinnedFor: () => null, unknown: () => null },
+    dialectCommands: { moduleHints: { note() {} }, pinnedFor: () => null, unknown: () => null },
+    rules: { appliesTo: () => false },
     access: { refuse: () => null },
     clients: { closeNow() {} },
     redirects: null,
