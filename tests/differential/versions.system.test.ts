@@ -94,7 +94,7 @@ const TEMPLATES = [
 /** They need other servers, payloads or time, or describe the implementation. */
 const NOT_SENT = /^(migrate|wait|waitaof|restore|pfdebug|pfselftest|.*\|help|object|xgroup|xinfo)$/;
 
-/** Where the real server behaves differently, and docs/production.md says so. Each matches a reported line. */
+/** Where the real server behaves differently, and docs/versions.md says so. Each matches a reported line. */
 const EXCUSED: Readonly<Record<string, RegExp>> = {
   'the size of a page depends on the encoding': /^\S+ .?scan .*count.* ours [^-]*\| real [^-]*$/,
   'invalid arguments are rejected even if the key is missing':
@@ -125,7 +125,7 @@ const LEFT_OUT = [
 const OTHER_COMMANDS =
   /^(\w+\.|V|ar[a-z]+ |xcfgset|xidmprecord|trimslots|hotkeys\|st|cluster\|migration)|^(pfdebug|psync|xtrim|quit|post|host:) .* 7$/;
 
-/** The differences in COMMAND that docs/production.md names. Each matches a line of `factsOf`. */
+/** The differences in COMMAND that docs/versions.md names. Each matches a line of `factsOf`. */
 const NOT_ROUTED_BY = [
   / flag (?!(readonly|write|movablekeys|pubsub|admin|fast|asking)$)/,
   / access /,
