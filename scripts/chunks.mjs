@@ -23,6 +23,7 @@ const LATE_CHUNKS = {
   search: ['modules/search/module.ts'],
   timeseries: ['modules/timeseries/module.ts'],
   sketches: ['modules/sketches/module.ts'],
+  exec: ['server/program/exec/exec.ts'],
   check: ['server/program/check/check.ts'],
   http: ['server/http/http-port.ts'],
   cluster: [
@@ -38,7 +39,6 @@ const LATE_CHUNKS = {
     'replication/sentinel/configuration.ts',
     'replication/sentinel/hellos.ts',
   ],
-  exec: ['server/program/exec/exec.ts'],
 };
 const ENTRIES = new Set(Object.values(LATE_CHUNKS).flat());
 /** Node's own modules that take long to load, and that few servers need. They are treated like entries. */

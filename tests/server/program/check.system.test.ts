@@ -233,6 +233,22 @@ t.test('--truncate-to-timestamp keeps the writes up to that second', async (t) =
   t.matchStrict(withTime('noon'), { code: 1, output: /Invalid timestamp/ });
 });
 
+t.test('the options for a repair may stand anywhere, and exclude each other', async (t) => {
+  const { manifest } = await makeFiles(t);
+  const check = (...words: string[]) => run(['--check-aof', ...words]);
+  t.matchStrict(check('--help'), { code: 0, output: /^Usage: .*--fix +truncate/s });
+  t.matchStrict(check(manifest, '--requirepass', '-h', '--fix', '--databases', '2'), {
+    code: 0,
+    output: /keys read/,
+  });
+  t.matchStrict(check('--fix', '--truncate-to-timestamp=1', manifest), {
+    code: 1,
+    output: /cannot be used with option '--fix'/,
+  });
+  t.matchStrict(check(manifest, '--truncate-to-timestamp'), { code: 1, output: /missing/ });
+  t.matchStrict(check('--fixx', manifest), { code: 1, output: /^Usage: / });
+});
+
 t.test('the files of a running server are not repaired', async (t) => {
   const files = await makeFiles(t);
   await using _running = await files.start();
