@@ -77,10 +77,6 @@ const write = (name, text) => writeFileSync(`${FOLDER}/${name}`, text);
 /** The name of a module's small file in dist/package. */
 const fileOf = (source) => (source === INDEX ? 'index' : source.replaceAll('/', '.'));
 
-export function discardStaleLibrary() {
-  if (!isCurrent(FOLDER)) rmSync(FOLDER, { recursive: true, force: true });
-}
-
 export async function bundleLibrary() {
   if (isCurrent(FOLDER)) return;
   const { build } = await import('esbuild');

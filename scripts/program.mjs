@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { bundleChunks } from './chunks.mjs';
 import { bundleConsole } from './console.mjs';
 import { COMMON_JS } from './options.mjs';
-import { isCurrent, writeStamp } from './stamp.mjs';
+import { isCurrent, removeStamp, writeStamp } from './stamp.mjs';
 import { STAND_IN_SOURCES, standIns } from './stand-ins.mjs';
 
 const FOLDER = 'dist/bundle';
@@ -29,10 +29,11 @@ const loadFromChunks = {
 };
 
 /** Rebuilds only the console's page, which the library and the unbundled sources also read from this directory. */
-export async function discardStaleProgram() {
+export async function bundleConsoleOnly() {
   if (isCurrent(FOLDER)) return;
   const { build } = await import('esbuild');
-  rmSync(FOLDER, { recursive: true, force: true });
+  // The directory now mixes two builds, even if the sources return to the earlier one.
+  removeStamp(FOLDER);
   mkdirSync(FOLDER, { recursive: true });
   await bundleConsole(build, `${FOLDER}/console.html`);
 }

@@ -1,6 +1,6 @@
 // Skips a bundle whose sources have not changed. The stamp is written last: a bundle without one is incomplete.
 import { createHash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 
 const stampIn = (folder) => `${folder}/sources.json`;
 
@@ -10,6 +10,10 @@ export function writeStamp(folder, sources) {
     // esbuild lists inputs that are no files, such as `<stdin>`.
     .filter((file) => !file.startsWith('<'));
   writeFileSync(stampIn(folder), JSON.stringify({ files, digest: digestOf(files) }));
+}
+
+export function removeStamp(folder) {
+  rmSync(stampIn(folder), { force: true });
 }
 
 export function isCurrent(folder) {

@@ -1,8 +1,8 @@
 // Builds only the bundles that a set of test files uses, because bundling takes longer than most test files do.
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { bundleLibrary, discardStaleLibrary } from './library.mjs';
-import { bundleProgram, discardStaleProgram } from './program.mjs';
+import { bundleLibrary } from './library.mjs';
+import { bundleConsoleOnly, bundleProgram } from './program.mjs';
 
 const USES_PROGRAM = /\/bundle\b|\/program\/io-threads\.js'|\/packed\.js'/;
 const USES_LIBRARY = /(from |import\(|require\()'valkey-ts['/]|\/package\/|\/packed\.js'/;
@@ -25,11 +25,11 @@ function sourceTextOf(files) {
   return all;
 }
 
-/** A stale bundle that is not rebuilt is deleted, so a use that the patterns miss fails instead of testing old code. */
+/** Checks the stamp of each bundle that the files use, and rebuilds it if it is stale. Other bundles stay as they are. */
 export async function bundleFor(files) {
   const text = sourceTextOf(files);
   await Promise.all([
-    USES_PROGRAM.test(text) ? bundleProgram() : discardStaleProgram(),
-    USES_LIBRARY.test(text) ? bundleLibrary() : discardStaleLibrary(),
+    USES_PROGRAM.test(text) ? bundleProgram() : bundleConsoleOnly(),
+    USES_LIBRARY.test(text) && bundleLibrary(),
   ]);
 }

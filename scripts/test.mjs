@@ -105,6 +105,12 @@ function countsIn(lines) {
   return counts;
 }
 
+/** Why tests were skipped, apart from those that belong to another run. */
+function skipReasonsIn(lines) {
+  const reasons = lines.flatMap((line) => /^ *ok \d+.* # SKIP (.+)/.exec(line)?.[1] ?? []);
+  return new Set(reasons.filter((reason) => !/^(only in the long run|filter)/.test(reason)));
+}
+
 /** The lines from the first failure on, or the last ones. */
 function failureIn(output) {
   const lines = output.filter((line) => !/^ *ok \d+/.test(line));
@@ -164,6 +170,7 @@ async function runAll(files) {
     const { fail, file, pass, seconds, skip } = result;
     const facts = `${pass} passed${skip > 0 ? `, ${skip} skipped` : ''}, ${seconds.toFixed(1)} s`;
     console.log(`${fail > 0 ? 'not ok' : 'ok'} ${results.push(result)} - ${file} (${facts})`);
+    for (const reason of skipReasonsIn(lines)) console.log(`# skipped: ${reason}`);
     if (fail > 0) for (const line of failureIn(lines)) console.log(`#   ${line}`);
   };
   const queue = processesFor(files);

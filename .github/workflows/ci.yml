@@ -15,10 +15,16 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
+      # Redis, older versions of Valkey, and other builds of Node come from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run
+        env:
+          REQUIRE_PEERS: "1"
 
   # The tests of the program need POSIX and, in places, Linux. The library runs everywhere.
   library:
