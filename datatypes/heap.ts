@@ -134,12 +134,11 @@ function shrinkHeapTo(limit: number, slack: number): boolean {
 type Collector = (options?: { readonly type: 'minor' }) => void;
 
 /** V8's `gc` belongs to the process, and is looked up once: that takes milliseconds. */
-const collectorCache = new Map<'gc', Collector>();
+let collect: Collector | undefined;
 
 /** A major collection takes some milliseconds, and more with a large heap. */
 export function collectGarbage(type: 'minor' | 'major' = 'major'): void {
-  const collect = collectorCache.get('gc') ?? findCollector();
-  collectorCache.set('gc', collect);
+  collect ??= findCollector();
   if (type === 'minor') collect({ type });
   else collect();
 }

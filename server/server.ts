@@ -1,5 +1,6 @@
 /**
- * One server: makes its parts and ties them together. Two servers in one process share nothing.
+ * One server: makes its parts and ties them together. Servers in one process have their own data, clock
+ * and settings, but share V8's heap and its limits, compiled Lua, and claimed addresses.
  *
  * Each part says in an interface of its own which other parts it uses. A server has them all, so it hands itself over;
  * a test can hand over just those few. What several parts do in a fixed order is in lifecycle.ts.

@@ -329,21 +329,22 @@ t.test('files import each other only in cycles with a reason, within one folder'
   for (const files of known) t.equal(new Set(files.map(posix.dirname)).size, 1);
 });
 
-t.test('no module keeps state: there is no `let` outside a function', async (t) => {
-  t.strictSame(linesWith(/^(export )?(let|var) /, SOURCES), []);
-});
-
-t.test('only these modules have an object that lives as long as the process', async (t) => {
-  // Constants are written in capitals. Each of these files says why it must be so.
-  const living = linesWith(/^(export )?const [a-z]\w* = new /, SOURCES);
+t.test('only these files keep state that lives as long as the process', async (t) => {
+  // Constants are written in capitals, and shared state on `globalThis` has a key from `Symbol.for`.
+  const state = /^(export )?(let |var |const [a-z]\w* = new )|\bSymbol\.for\((?!'pino)/;
+  const living = linesWith(state, SOURCES);
   t.strictSame([...new Set(living.map((place) => place.split(':')[0]))].sort(), [
     'datatypes/heap.ts',
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',
+    'server/in-process/connection/address-guard.ts',
     'server/in-process/connection/claimed-addresses.ts',
     'server/in-process/connection/test-file.ts',
+    'server/in-process/web-ports.ts',
     'server/testing/described-servers.ts',
     'server/testing/loading/engine.ts',
+    'server/testing/loading/library.ts',
+    'server/testing/loading/register.ts',
     'server/testing/server-in-use.ts',
   ]);
 });

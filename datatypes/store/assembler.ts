@@ -195,19 +195,19 @@ function codeOf({ locals, body }: WasmFunction): WasmCode {
 }
 
 /**
- * Holds `'refused'` once the system has refused a memory. V8 reserves 8 to 10 GB of addresses for each, which `ulimit -v`
+ * Whether the system has refused a memory. V8 reserves 8 to 10 GB of addresses for each, which `ulimit -v`
  * may not allow, and collects garbage several times before it gives up. The limit is the process's, so this is too.
  */
-const memories = new Set<'refused'>();
+let isMemoryRefused = false;
 
 function unlessRefused<T>(make: () => T): T | null {
   // `node --jitless` has no WebAssembly.
-  if (typeof WebAssembly === 'undefined' || memories.has('refused')) return null;
+  if (typeof WebAssembly === 'undefined' || isMemoryRefused) return null;
   try {
     return make();
   } catch (error) {
     if ((error as Error).name !== 'RangeError') throw error;
-    memories.add('refused');
+    isMemoryRefused = true;
     return null;
   }
 }
