@@ -152,9 +152,7 @@ export function reset(state: ClusterState, isHard: boolean): void {
   slots.closeAll();
   beginShard(state);
   if (isHard) {
-    state.currentEpoch = 0;
-    state.lastVoteEpoch = 0;
-    myself.configEpoch = 0;
+    state.resetEpochs();
     host.log('notice', 'configEpoch set to 0 via CLUSTER RESET HARD');
     nodes.rename(myself, host.randomId());
     state.host.log('notice', `Node hard reset, now I'm ${myself.id}`);

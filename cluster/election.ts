@@ -4,6 +4,7 @@
  * Replicas wait before they ask, those with less data longer. So the best one usually gets the votes, and two do not
  * ask at the same time. Each primary votes once in an epoch. So an epoch has at most one winner.
  */
+import { invariant } from '../protocol/invariant.js';
 import { broadcastPong } from './gossip.js';
 import { type ClusterNode, nameOf } from './node.js';
 import { NodeFlag, type Sender } from './packet.js';
@@ -61,7 +62,7 @@ export function continueElection(state: ClusterState): void {
   } else if (election.epoch === 0) {
     requestVotes(state, election);
   } else if (election.voters.size >= state.nodes.quorum) {
-    win(state, primary, election.epoch);
+    win(state, primary, election);
   } else {
     logCantFailover(state, 'Waiting for votes, but majority still not reached.', election);
   }
@@ -226,7 +227,9 @@ export function receiveVote({ election }: ClusterState, voter: ClusterNode, send
   if (sender.currentEpoch >= election.epoch) election.voters.add(voter.id);
 }
 
-function win(state: ClusterState, primary: ClusterNode, epoch: number): void {
+function win(state: ClusterState, primary: ClusterNode, { epoch, voters }: Election): void {
+  const isMajority = voters.size * 2 > state.nodes.voters.length;
+  invariant(epoch > 0 && isMajority, 'an election is won with a majority of the primaries');
   state.host.log('notice', "Failover election won: I'm the new primary.");
   state.myself.configEpoch = epoch;
   state.host.log('notice', `configEpoch set to ${epoch} after successful failover`);
@@ -261,8 +264,7 @@ export function receiveVoteRequest(
   // A replica with a stale slot configuration gets an UPDATE, or it would be denied for ever.
   const outdated = sendUpdateIfStale(state, replica, sender.configEpoch, sender.slots);
   if (outdated !== '') return deny(`${name}: ${outdated}`);
-  state.lastVoteEpoch = sender.currentEpoch;
-  state.changed('synced');
+  state.vote(sender.currentEpoch);
   state.host.log('notice', `Failover auth granted to ${name} ${epoch}`);
   state.send(replica, { type: 'authAck', sender: state.sender() });
 }

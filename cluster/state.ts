@@ -1,4 +1,5 @@
 /** The state of the cluster as this node sees it. Valkey: `clusterState`. */
+import { invariant } from '../protocol/invariant.js';
 import type { ClusterHost, Durability } from './host.js';
 import { ClusterNode } from './node.js';
 import { IdSet, NodeTable } from './node-table.js';
@@ -113,8 +114,7 @@ export class ClusterState {
   readonly nodes = new NodeTable();
   readonly slots = new SlotMap((node) => this.nodes.gotFirstSlot(node));
   readonly myself: ClusterNode;
-  /** The cluster's current epoch, and the last one in which this node has voted. */
-  currentEpoch = 0;
+  /** The last epoch in which this node has voted. */
   lastVoteEpoch = 0;
   /** `cluster_state:ok`. */
   isOk = false;
@@ -134,6 +134,7 @@ export class ClusterState {
   /** The time of the event that is being handled: one that only grows, for durations, and the date. */
   nowMs = 0;
   dateMs = 0;
+  private epoch = 0;
   private lastHealthIndex: HealthIndex | null = null;
 
   constructor(host: ClusterHost) {
@@ -141,6 +142,31 @@ export class ClusterState {
     const flags = NodeFlag.myself | NodeFlag.primary | CAPABILITIES;
     this.myself = new ClusterNode(host.randomId(), host.randomId(), flags, 0);
     this.nodes.add(this.myself);
+  }
+
+  /** The cluster's current epoch. */
+  get currentEpoch(): number {
+    return this.epoch;
+  }
+
+  set currentEpoch(epoch: number) {
+    invariant(epoch >= this.epoch, 'the current epoch never decreases');
+    this.epoch = epoch;
+  }
+
+  /** Records this node's vote. The caller's reply waits until that is on disk. */
+  vote(epoch: number): void {
+    invariant(epoch > this.lastVoteEpoch, 'a node votes once in an epoch');
+    invariant(epoch === this.epoch, 'a node votes only in the current epoch');
+    this.lastVoteEpoch = epoch;
+    this.changed('synced');
+  }
+
+  /** Only for a node that also takes a new ID. */
+  resetEpochs(): void {
+    this.epoch = 0;
+    this.lastVoteEpoch = 0;
+    this.myself.configEpoch = 0;
   }
 
   /** See `WRITABLE_DELAY_MS`. */
@@ -194,6 +220,7 @@ export class ClusterState {
   sender(forceAck = false): Sender {
     const { myself } = this;
     const owner = myself.primary ?? myself;
+    invariant(myself.configEpoch <= this.epoch, 'a node claims no future epoch');
     return {
       id: myself.id,
       primaryId: myself.isReplica ? (myself.primary?.id ?? '') : '',

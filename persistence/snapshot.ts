@@ -28,6 +28,7 @@ import type { SnapshotGuard } from '../datatypes/keyspace/snapshot-guard.js';
 import type { Ref } from '../datatypes/store/arena.js';
 import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
 import { copied } from '../protocol/bytes/byte-views.js';
+import { invariant } from '../protocol/invariant.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
@@ -193,7 +194,7 @@ export class Snapshot implements SnapshotGuard {
   /** Registers the snapshot with the keyspace, which reports changes from now on. */
   private installGuard(): void {
     const { keyspace } = this;
-    if (keyspace.snapshot !== null) throw new Error('Cannot begin a snapshot: one is in progress');
+    invariant(keyspace.snapshot === null, 'only one snapshot runs in the background');
     if (this.tables.length > 0) this.stamp = keyspace.singleton(Stamps).take(keyspace);
     keyspace.snapshot = this;
   }
@@ -327,6 +328,7 @@ export class Snapshot implements SnapshotGuard {
   /** Writes an entry, or freezes it if its value is large. */
   private write(part: TableWalk, ref: Ref): void {
     const { database } = part;
+    invariant(part.written < part.owed, 'a snapshot has each key once, and no newer keys');
     part.written++;
     this.keysDone++;
     const waiting = this.isInBackground ? this.freeze(database, ref) : null;
@@ -404,9 +406,10 @@ export class Snapshot implements SnapshotGuard {
 
   private end(): void {
     for (const { database, owed, written } of this.tables) {
-      if (written === owed) continue;
-      throw new Error(`The snapshot has ${written} keys of database ${database}, not ${owed}`);
+      const counts = `${written} keys of database ${database}, not ${owed}`;
+      invariant(written === owed, `a snapshot has every key (it has ${counts})`);
     }
+    invariant(this.sideEncoder.out.size === 0, 'a snapshot ends after its postponed entries');
     this.encoder.end();
     this.handOver(NOTHING);
     if (this.isRdb) this.writeChecksum();

@@ -7,6 +7,7 @@
  */
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { STAMPS } from '../datatypes/store/entry.js';
+import { invariant } from '../protocol/invariant.js';
 
 export class Stamps {
   /** The stamps that entries may have. */
@@ -17,6 +18,7 @@ export class Stamps {
     if (this.inUse.size === STAMPS) this.restamp(keyspace);
     let stamp = 0;
     while (this.inUse.has(stamp)) stamp++;
+    invariant(stamp < STAMPS, 'a stamp fits into an entry');
     this.inUse.add(stamp);
     keyspace.entries.newStamp = stamp;
     return stamp;

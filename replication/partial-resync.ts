@@ -6,7 +6,7 @@ import type { ReplicationIds, ReplicationPosition } from './replication-ids.js';
 /** The part of the replication stream that a primary can serve. */
 export interface ReplicationHistory {
   readonly ids: ReplicationIds;
-  readonly buffer: Pick<ReplicationBuffer, 'end' | 'first'> | null;
+  readonly buffer: Pick<ReplicationBuffer, 'end' | 'first' | 'has'> | null;
 }
 
 /**
@@ -25,7 +25,7 @@ export function whyFullResync(
   }
   const lack = `Unable to partial resync with replica ${name} for lack of backlog`;
   if (buffer === null) return `${lack} (Replica request was: ${id}:${offset + 1}).`;
-  if (offset >= buffer.first && offset <= buffer.end) return null;
+  if (buffer.has(offset)) return null;
   return `${lack} (Replica request was ${id}:${offset + 1}, and I can only reply with the range [${buffer.first + 1}, ${buffer.end + 1}]).`;
 }
 

@@ -11,6 +11,7 @@
 
 import { PagePool } from '../datatypes/store/page-pool.js';
 import { Copier, withView } from '../protocol/bytes/byte-views.js';
+import { invariant } from '../protocol/invariant.js';
 
 /** A part of the stream: `bytes[0, used)` begin at offset `start`. */
 interface Block {
@@ -100,6 +101,11 @@ export class ReplicationBuffer {
 
   /** Adds a copy of `bytes[start, end)`. */
   append(bytes: Uint8Array, start: number, end: number): void {
+    invariant(this.unappliedBytes === 0, "a server's own writes never enter its primary's stream");
+    this.copyIn(bytes, start, end);
+  }
+
+  private copyIn(bytes: Uint8Array, start: number, end: number): void {
     for (let from = start; from < end; ) {
       const { newest } = this;
       const count = Math.min(end - from, newest.bytes.length - newest.used);
@@ -112,19 +118,21 @@ export class ReplicationBuffer {
 
   /** As `append`, but the bytes count only once `setUnapplied` says that they are applied. */
   appendUnapplied(bytes: Uint8Array, start: number, end: number): void {
-    // Counted before `append`, which trims the backlog relative to `end`.
+    // Counted before `copyIn`, which trims the backlog relative to `end`.
     const applied = this.end;
     this.unappliedBytes += end - start;
     try {
-      this.append(bytes, start, end);
-    } finally {
-      // If an allocation failed, only a part was appended.
+      this.copyIn(bytes, start, end);
+    } catch (error) {
+      // An allocation failed, so only a part was appended.
       this.unappliedBytes = this.written - applied;
+      throw error;
     }
   }
 
   /** Marks all but the last `count` bytes as applied. */
   setUnapplied(count: number): void {
+    invariant(count <= this.unappliedBytes, 'the replication offset never decreases');
     this.unappliedBytes = count;
   }
 
@@ -143,8 +151,14 @@ export class ReplicationBuffer {
     this.unappliedBytes = 0;
   }
 
-  /** Keeps everything from `offset` on, which must still be there, until `release`. */
+  /** Whether the stream can be sent from this offset. */
+  has(offset: number): boolean {
+    return offset >= this.first && offset <= this.end;
+  }
+
+  /** Keeps everything from `offset` on, until `release`. */
   hold(offset: number): Cursor {
+    invariant(this.has(offset), "a replica's stream starts within the backlog");
     let block = this.oldest;
     while (block.next !== null && offset >= block.next.start) block = block.next;
     const cursor = new Cursor(offset, block);

@@ -23,6 +23,7 @@
  */
 
 import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { invariant } from '../../protocol/invariant.js';
 import { ArenaMemory, MAX_PAGE_BYTES } from './arena-memory.js';
 import { allocateOrThrow, OutOfMemoryError } from './page-reserve.js';
 import { blockBytesFor, SIZE_CLASSES, sizeClassBytes, sizeClassOf } from './size-classes.js';
@@ -198,7 +199,11 @@ export class Arena extends ArenaMemory {
   }
 
   retain(ref: Ref): void {
-    this.words[ref >>> 16]![(ref & 0xffff) << 2]!++;
+    const words = this.words[ref >>> 16]!;
+    const word = (ref & 0xffff) << 2;
+    const references = words[word]!;
+    invariant(references > 0, 'a block that is retained is live');
+    words[word] = references + 1;
   }
 
   /** Subtracts one from the reference count, and frees the block at zero. Returns whether it was freed. */
@@ -212,6 +217,7 @@ export class Arena extends ArenaMemory {
       if (references === 1 && this.pins.size > 0) this.noteLastOwner(ref);
       return false;
     }
+    invariant(references === 0, 'a block that is released is live');
     this.free(page, ref & 0xffff, words);
     return true;
   }
@@ -223,13 +229,14 @@ export class Arena extends ArenaMemory {
   /** Like `retain`, for a reply that is sent from the block. `unpin` reverses it. @internal */
   pin(ref: Ref): void {
     const count = this.pins.get(ref >>> 0) ?? 0;
-    this.pins.set(ref >>> 0, count + 1);
     if (count === 0) this.retain(ref);
+    this.pins.set(ref >>> 0, count + 1);
   }
 
   /** @internal */
   unpin(ref: Ref): void {
     const count = this.pins.get(ref >>> 0)! - 1;
+    invariant(count >= 0, 'a block that is unpinned was pinned');
     if (count > 0) {
       this.pins.set(ref >>> 0, count);
       return;

@@ -5,6 +5,7 @@
  * has one more owner. So freezing costs a few instructions for each thousand elements, and memory grows with what is
  * changed, not with the size of the table.
  */
+import { invariant } from '../../protocol/invariant.js';
 import type { Arena, Ref } from './arena.js';
 import { eachElement } from './dict-segment.js';
 
@@ -15,6 +16,7 @@ export class FrozenDict {
   private readonly segments: readonly Ref[];
   private readonly releaseElement: (ref: Ref) => void;
   private next = 0;
+  private visited = 0;
 
   /** @param releaseElement - Releases an element that only this view still has. */
   constructor(
@@ -33,6 +35,16 @@ export class FrozenDict {
 
   /** Visits the elements of the next segment, about a thousand, and releases it. True after the last one. */
   takeSome(visit: (ref: Ref) => void): boolean {
+    const isLast = this.takeSegment((ref) => {
+      this.visited++;
+      visit(ref);
+    });
+    // A file states the size before the elements, so a difference would make it unreadable.
+    invariant(!isLast || this.visited === this.size, 'a frozen table keeps its elements');
+    return isLast;
+  }
+
+  private takeSegment(visit: (ref: Ref) => void): boolean {
     const segment = this.segments[this.next];
     if (segment !== undefined) {
       this.each(segment, visit);
@@ -48,7 +60,7 @@ export class FrozenDict {
   /** Releases the segments that were not visited. */
   release(): void {
     if (this.next > this.segments.length) return;
-    while (!this.takeSome(() => {}));
+    while (!this.takeSegment(() => {}));
   }
 
   private each(segment: Ref, visit: (ref: Ref) => void): void {

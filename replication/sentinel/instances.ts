@@ -1,4 +1,5 @@
 /** What a Sentinel knows of primaries, their replicas, and the other Sentinels that monitor them. */
+import { invariant } from '../../protocol/invariant.js';
 import type { InstanceAddress } from './host.js';
 import type { InstanceLink } from './link.js';
 
@@ -223,6 +224,12 @@ export class Primary extends MonitoredServer {
   ) {
     super('master', name, address, link, nowMs);
     this.settings = settings;
+  }
+
+  recordVote(leader: string, epoch: number): void {
+    invariant(epoch > this.leaderEpoch, 'a Sentinel votes once in an epoch');
+    this.leader = leader;
+    this.leaderEpoch = epoch;
   }
 
   /** Where clients find the primary: the promoted replica, once it is one. */

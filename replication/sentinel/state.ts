@@ -1,4 +1,5 @@
 /** What all parts of a Sentinel share: its settings, the primaries it monitors, and how it reports events. */
+import { invariant } from '../../protocol/invariant.js';
 import { type EventLevel, type InstanceAddress, isSameAddress, type SentinelHost } from './host.js';
 import { type AnyInstance, type Peer, type Primary, primaryOf } from './instances.js';
 import type { LinkKind, ReplyHandler } from './link.js';
@@ -60,15 +61,24 @@ export class SentinelState {
   readonly primaries = new Map<string, Primary>();
   /** 40 hexadecimal digits, the same for ever; empty until they are chosen. */
   id = '';
-  /** The highest epoch that was heard of. */
-  epoch = 0;
   /** The time of the event that is being handled, in ms since 1970. */
   nowMs = 0;
   /** Since when it is in TILT mode; 0 if it is not. */
   tiltSinceMs = 0;
+  private highestEpoch = 0;
 
   constructor(host: SentinelHost) {
     this.host = host;
+  }
+
+  /** The highest epoch that was heard of. */
+  get epoch(): number {
+    return this.highestEpoch;
+  }
+
+  set epoch(epoch: number) {
+    invariant(epoch >= this.highestEpoch, 'the current epoch never decreases');
+    this.highestEpoch = epoch;
   }
 
   get isTilted(): boolean {

@@ -31,8 +31,7 @@ export function vote(
   const { host, id, nowMs } = state;
   state.updateEpoch(epoch, primary);
   if (primary.leaderEpoch < epoch && state.epoch === epoch) {
-    primary.leader = candidate;
-    primary.leaderEpoch = epoch;
+    primary.recordVote(candidate, epoch);
     host.save();
     state.announce('+vote-for-leader', primary, `${candidate} ${epoch}`);
     // The other one gets time for its failover.

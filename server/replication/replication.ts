@@ -357,6 +357,7 @@ export class Replication implements ReplicasHost {
     const { context, buffer, parts } = this;
     const client = parts.clients.get(replica.clientId);
     if (client === undefined || buffer === null) return;
+    if (!replica.replconf.isRdbOnly && !buffer.has(offset)) return;
     if (!this.olderReplicas.canFollow(replica.replconf, offset)) return;
     context.log.notice('Waiting for end of BGSAVE for SYNC');
     this.announceFullResync(client, buffer, offset);
@@ -402,6 +403,9 @@ export class Replication implements ReplicasHost {
     const client = this.parts.clients.get(replica.clientId);
     if (client === undefined || this.buffer === null) return;
     const hadFullSync = this.feeds.has(client);
+    // Nothing held the stream for a client that asked only for the RDB, and then changed its REPLCONF options.
+    if (!hadFullSync && !this.buffer.has(offset))
+      return this.drop(replica, 'its offset is no longer in the backlog');
     const feed =
       this.feeds.get(client) ?? new Feed(client, this.buffer, offset, this.context.stats);
     this.feeds.set(client, feed);

@@ -1,5 +1,5 @@
 /** How nodes join and leave, whom they believe, and where they send requests. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import {
   assignSlots,
   bumpEpoch,
@@ -312,14 +312,20 @@ t.test('packets that contradict all others break nothing', async (t) => {
   const random = seeded(t);
   const world = new World(random.int(1_000_000), { primaries: 3, replicas: 3 });
   world.time.advance(3000);
-  const [node] = world.nodes;
-  if (!node) throw new Error('There are no nodes');
+  const [primary, , , replica] = world.nodes;
+  for (const node of [primary, replica]) sendStrangePackets(t, world, node, random);
+});
+
+function sendStrangePackets(t: Test, world: World, node: ModelNode, random: Random): void {
   const ids = [...world.nodes.map(({ state }) => state.myself.id), 'f'.repeat(40), ''];
   const links = [...node.state.nodes].flatMap(({ contact }) => [contact.inbound, contact.outbound]);
   for (let i = 0; i < 3000; i++) {
     const link = oneOf(random, links);
     const packet = strangePacket(random, ids, link?.node?.id ?? oneOf(random, ids));
+    // At the end, the epochs leave no room for later ones.
+    if (i > 2500 && packet.sender) Object.assign(packet.sender, { currentEpoch: 2 ** 53 - 1 });
     if (link !== null) node.process.received(link, packet);
+    if (i % 200 === 0) change(node, bumpEpoch);
     if (i % 50 === 0) world.time.advance(100);
   }
   const { myself, slots } = node.state;
@@ -327,7 +333,7 @@ t.test('packets that contradict all others break nothing', async (t) => {
   t.equal(myself.slotCount, slots.slotsOf(myself).length);
   t.not(myself.primary, myself);
   for (const other of node.state.nodes) t.equal(other.slotCount, slots.slotsOf(other).length);
-});
+}
 
 /** A packet whose sender is right, and all else is chosen by chance. */
 function strangePacket(random: Random, ids: readonly string[], id: string): Packet {

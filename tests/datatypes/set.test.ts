@@ -44,6 +44,21 @@ t.test('OBJECT ENCODING differs for a set of integers, a small set and a large s
   t.strictSame(await members(call, 's'), ['1', 'x'.repeat(65)]);
 });
 
+t.test('an intset becomes a listpack only if its integers are short enough too', async (t) => {
+  const { call } = await startServer(t, { config: { 'set-max-listpack-value': 3 } });
+  for (const [encoding, ...integers] of [
+    ['listpack', 123],
+    ['hashtable', 123456],
+    ['hashtable', 1, 1234],
+    ['hashtable', -123, 1],
+  ]) {
+    await call('DEL', 's');
+    await call('SADD', 's', ...integers);
+    await call('SADD', 's', 'a');
+    t.equal(await call('OBJECT', 'ENCODING', 's'), encoding, `${integers}`);
+  }
+});
+
 t.test('members may be any bytes, and integers of up to 64 bits', async (t) => {
   const { call } = await startServer(t);
   const all = ['', '9223372036854775807', '-9223372036854775808', '9223372036854775808', '-0'];

@@ -220,7 +220,7 @@ export class Stage {
     verbose() {},
     notice() {},
     warning: (message) => {
-      if (/^Unexpected error/.test(message)) this.unexpected.push(message);
+      if (/^Unexpected error|Invariant violated/.test(message)) this.unexpected.push(message);
     },
   };
 }

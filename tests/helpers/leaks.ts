@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import type { ValkeyServer } from '../../server/index.js';
 import { LOG_KINDS } from '../../server/metrics/command-log.js';
 
-/** Closes a server, and checks that it then uses no memory. */
+/** Closes a server, and checks that it then uses no memory, and has violated no invariant. */
 export async function closeWithoutLeaks(server: ValkeyServer): Promise<void> {
   await server.close();
-  const { arena, keyspace } = server.engine.context;
+  const { arena, keyspace, lastUnexpected } = server.engine.context;
+  assert.doesNotMatch(String(lastUnexpected), /Invariant violated/);
   for (const database of keyspace.databases) database.clear();
   keyspace.lazyFree.drain();
   assert.equal(arena.liveBlocks, 0, 'blocks are leaked');

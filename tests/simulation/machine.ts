@@ -30,6 +30,8 @@ const DAY_MS = 86_400_000;
 const ALARMING =
   /^(Unexpected error|== CRITICAL|Cannot save the DB|Cannot write the AOF|A step of)/;
 
+const VIOLATION = 'Invariant violated';
+
 /** The old owner takes writes again, although the new one may have taken over. */
 const TIMED_OUT = /^(Manual failover timed out|Write loss risk)/;
 
@@ -117,7 +119,7 @@ export class Machine {
       if (TIMED_OUT.test(line)) site.mayLose('a handover has timed out');
       const isInjected = this.hasLackedMemory && /injected|OOM|internal error|EXECABORT/.test(line);
       const isExpected = this.handicap !== null && line.startsWith('== CRITICAL');
-      if (ALARMING.test(line) && !isInjected && !isExpected)
+      if ((ALARMING.test(line) && !isInjected && !isExpected) || line.includes(VIOLATION))
         site.fault(`${this.name} logs: ${line}`);
     };
     this.disk = new SimulatedDisk(site.timeline, site.random);

@@ -3,6 +3,7 @@
  * classes, and returns what undoes that.
  */
 
+import { Arena } from '../../datatypes/store/arena.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { STAMPS } from '../../datatypes/store/entry.js';
 import { CanonicalReader } from '../../modules/search/index/create.js';
@@ -40,6 +41,11 @@ interface Regression {
 }
 
 export const REGRESSIONS: readonly Regression[] = [
+  {
+    when: 'a block that is shared does not count its second owner',
+    seed: 1,
+    putBack: () => replace(Arena, () => ({ retain() {} })),
+  },
   {
     when: 'clients are served before the data is loaded',
     seed: 2,

@@ -8,7 +8,8 @@ import { type Directive, readDirective } from '../../../replication/sentinel/con
 import { startFailover } from '../../../replication/sentinel/failover.js';
 import { checkOdown } from '../../../replication/sentinel/health.js';
 import { addReplica } from '../../../replication/sentinel/membership.js';
-import { askPeers } from '../../../replication/sentinel/votes.js';
+import { askPeers, electedLeader, vote } from '../../../replication/sentinel/votes.js';
+import { oneOf, seeded } from '../../helpers/seeded.js';
 import { Network, Timeline } from './model-network.js';
 import { ModelSentinel } from './model-sentinel.js';
 
@@ -75,6 +76,29 @@ t.test('a hello brings a new Sentinel, and a newer address', async (t) => {
   t.equal(primary.address.ip, '10.0.0.2', 'an old address is not believed');
   logic.receiveHello(`10.0.0.102,26379,${OTHER},3,mymaster,10.0.0.2,6379,3`);
   t.equal(primary.peers.get(OTHER)?.address.ip, '10.0.0.102', 'it has moved');
+});
+
+t.test('no epoch in a hello, a vote request or the file violates an invariant', async (t) => {
+  const random = seeded(t);
+  const epochs = ['-1', '0', '1', '2', '3', `${2 ** 53 - 1}`, `${2 ** 53}`, '9'.repeat(400), 'x'];
+  const any = () => oneOf(random, epochs);
+  for (let run = 0; run < 100; run++) {
+    const { logic, primary, state } = start(
+      ['current-epoch', any()],
+      ['config-epoch', 'mymaster', any()],
+      ['leader-epoch', 'mymaster', any()],
+    );
+    const steps = [
+      () =>
+        logic.receiveHello(`10.0.0.101,26379,${OTHER},${any()},mymaster,10.0.0.2,6379,${any()}`),
+      () => vote(state, primary, Number(any()), OTHER),
+      () => startFailover(state, primary),
+      () => logic.at(state.nowMs + 100).tick(),
+    ];
+    t.doesNotThrow(() => {
+      for (let i = 0; i < 20; i++) oneOf(random, steps)();
+    });
+  }
 });
 
 t.test('a hello that makes no sense changes nothing', async (t) => {
@@ -164,6 +188,27 @@ t.test(
     }
   },
 );
+
+t.test('votes of another epoch do not count', async (t) => {
+  const { primary, state } = start(
+    ['known-sentinel', 'mymaster', '10.0.0.101', '26379', OTHER],
+    ['current-epoch', '4'],
+  );
+  startFailover(state, primary);
+  const leaderWithVoteIn = (leaderEpoch: number) => {
+    Object.assign(primary.peers.get(OTHER), { leader: ID, leaderEpoch });
+    return electedLeader(state, primary);
+  };
+  t.strictSame([4, 6, 5].map(leaderWithVoteIn), [undefined, undefined, ID]);
+});
+
+t.test('a second vote in an epoch, or a lower epoch, violates an invariant', async (t) => {
+  const { primary, state } = start(['current-epoch', '4']);
+  primary.recordVote(ID, 4);
+  t.throws(() => primary.recordVote(OTHER, 4), /Invariant violated/);
+  t.throws(() => Object.assign(state, { epoch: 3 }), /Invariant violated/);
+  t.strictSame([primary.leader, state.epoch], [ID, 4]);
+});
 
 t.test('an election without a majority is given up after its timeout', async (t) => {
   const { logic, primary, state } = start([

@@ -38,6 +38,7 @@ t.test('a cluster is ready at once, and goes on where it was stopped', async (t)
   client.disconnect();
   first.process.kill('SIGTERM');
   t.matchStrict(await first.ended(), { code: 0, signal: null });
+  t.notMatch(first.stdout(), /keep their roles|has left the cluster/);
 
   await startProgram(t, words).says(READY);
   for (const at of [port, port + 1]) t.match(await ask(at, 'CLUSTER', 'INFO'), 'cluster_state:ok');
