@@ -1,7 +1,13 @@
 /** The rules with real clients, and the summary of `valkey-ts exec`. */
+import { join } from 'node:path';
 import { Queue, Worker } from 'bullmq';
 import t from 'tap';
+import { createCluster, createSentinel } from '../../../server/index.js';
+import { closing } from '../../helpers/closing.js';
+import { temporaryFolder } from '../../helpers/program.js';
 import { project, VALKEY_TS } from '../../helpers/project.js';
+import { recordingIn } from '../../helpers/reports.js';
+import { startWithRest } from '../../helpers/rest.js';
 import { startServer } from '../../helpers/server.js';
 
 t.test('BullMQ needs a hash tag under require-same-slot', async (t) => {
@@ -19,6 +25,64 @@ t.test('BullMQ needs a hash tag under require-same-slot', async (t) => {
   await tagged.add('welcome', { to: 'ada' });
   t.equal(await completed, 'ada');
   await Promise.all([plain.close(), tagged.close(), worker.close()]);
+});
+
+t.test('the REST API obeys the rules, and the failure report explains them', async (t) => {
+  const config = { 'require-same-slot': true, 'disabled-commands': 'keys' };
+  const { run, server } = await startWithRest(t, { config, recordCommands: true });
+  t.match((await run('MGET', 'a', 'b')).error, /^CROSSSLOT/);
+  t.match((await run('KEYS', '*')).error, /^ERR unknown command/);
+  const { events } = recordingIn(server.report(join(temporaryFolder(t), 'report.html')));
+  t.matchStrict(
+    events.flatMap(({ text }) => text ?? []),
+    [
+      /^MGET uses keys of several hash slots.*same hash tag/,
+      /^KEYS is listed in disabled-commands/,
+    ],
+  );
+});
+
+const STRICT = { 'require-same-slot': true, 'require-declared-keys': true };
+const UNDECLARED = ['EVAL', "return redis.call('GET', '{k}2')", 1, '{k}1'];
+
+t.test('a cluster with rules moves slots and fails over', async (t) => {
+  const config = { ...STRICT, 'disabled-commands': 'keys config restore del psync replicaof' };
+  const cluster = closing(t, await createCluster({ config, replicas: 1, data: { k: 'v' } }));
+  await t.rejects(cluster.call(...UNDECLARED), /undeclared key/);
+  const target = cluster.primaryOf('b');
+  await cluster.moveSlots(['k'], target);
+  await cluster.failover(target);
+  t.equal(await cluster.call('GET', 'k'), 'v');
+  await cluster.reset();
+  t.strictSame(await cluster.dump(), { k: 'v' });
+});
+
+t.test('a Sentinel fails over between servers with rules', async (t) => {
+  const config = { ...STRICT, 'disabled-commands': 'keys' };
+  const { server } = await startServer(t, { config, listen: true, replays: false });
+  const replica = await startServer(t, { config, listen: true, replicaOf: server, replays: false });
+  const sentinel = closing(t, await createSentinel({ primaries: { main: server } }));
+  t.equal(await sentinel.failover(), replica.server);
+  await t.rejects(replica.call(...UNDECLARED), /undeclared key/);
+});
+
+t.test('the preset and useServer take the rules', async (t) => {
+  const rejects = (request: string, error: RegExp) => `test('it is rejected', async () => {
+    const redis = new Redis();
+    await assert.rejects(redis.${request}, ${error}).finally(() => redis.disconnect());
+  });`;
+  const head = `import assert from 'node:assert'; import { test } from 'node:test';
+    import Redis from 'ioredis'; import { useServer } from 'valkey-ts/node-test';`;
+  const { run } = project(t, {
+    'valkey-ts.config.json': JSON.stringify({ servers: [{ config: STRICT }] }),
+    'preset.test.mjs': `${head} ${rejects("mget('a', 'b')", /CROSSSLOT/)}`,
+    'own.test.mjs': `${head} useServer({ config: { 'disabled-commands': 'keys' } });
+      ${rejects("keys('*')", /unknown command/)}`,
+  });
+  t.matchStrict(await run([process.execPath, '--import', 'valkey-ts/register', '--test']), {
+    code: 0,
+    stdout: /pass 2\n/,
+  });
 });
 
 const exec = (options: string, body: string) => [
