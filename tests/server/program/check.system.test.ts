@@ -237,7 +237,7 @@ t.test('the options for a repair may stand anywhere, and exclude each other', as
   const { manifest } = await makeFiles(t);
   const check = (...words: string[]) => run(['--check-aof', ...words]);
   t.matchStrict(check('--help'), { code: 0, output: /^Usage: .*--fix +truncate/s });
-  t.matchStrict(check(manifest, '--requirepass', '-h', '--fix', '--databases', '2'), {
+  t.matchStrict(check(manifest, '--requirepass', '-h', '--fix', '--databases', '32'), {
     code: 0,
     output: /keys read/,
   });
