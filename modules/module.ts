@@ -12,7 +12,7 @@ import type { AuxiliaryData, ValueType } from '../persistence/values/module.js';
 import type { Answer } from '../protocol/answer.js';
 import type { NoPromise } from '../protocol/misuse.js';
 import type { ReplyWriter } from '../protocol/reply.js';
-import type { CommandSpec } from '../protocol/spec.js';
+import type { ArgumentSpec, CommandSpec } from '../protocol/spec.js';
 import type { ModuleCluster, ModulePeer } from './peers.js';
 import type { BackgroundWriter, Caller, Steps, TimeLimit } from './work.js';
 
@@ -35,7 +35,19 @@ export type { Answer } from '../protocol/answer.js';
 export { wrongArity } from '../protocol/refusals/common.js';
 export { isRefusal, type Refusal, refusal } from '../protocol/refusals/refusal.js';
 export type { ReplyWriter } from '../protocol/reply.js';
-export { key } from '../protocol/spec.js';
+export {
+  type ArgumentSpec,
+  block,
+  double,
+  integer,
+  key,
+  keyArg,
+  many,
+  oneOf,
+  optional,
+  text,
+  word,
+} from '../protocol/spec.js';
 export { BlockValue, blockType } from './block-value.js';
 export { type EncodedType, type EncodedTypeOptions, encodedType } from './encoded-type.js';
 export {
@@ -105,6 +117,8 @@ export interface ModuleCommandSpec
    * The complete list of ACL categories. Default: the categories that the flags imply, and the module's `aclCategory`.
    */
   readonly acl?: readonly string[];
+  /** Replaces `args` under `emulate redis`. @internal */
+  readonly redisArgs?: readonly ArgumentSpec[];
 }
 
 export interface ModuleCommand<Settings = ModuleSettings, State = ModuleState> {

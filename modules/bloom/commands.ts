@@ -4,26 +4,37 @@
  * What creates a key is propagated as BF.INSERT with all its properties, so that a replica has the same seed whatever
  * its settings. Items that were refused are never propagated: a replica obeys without a limit, and would add them.
  */
+
 import { filled } from '../../datatypes/store/collection.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import { BUSY_KEY } from '../../protocol/refusals/keys.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
-import type { CommandFlag } from '../../protocol/spec.js';
 import {
+  type ArgumentSpec,
   addValue,
   type Call,
   command,
+  double,
   EventClass,
+  integer,
   key,
+  keyArg,
   type ModuleCommand,
+  type ModuleCommandSpec,
   type ModuleHost,
+  many,
+  oneOf,
+  optional,
   readValue,
+  text,
+  word,
   writeValue,
 } from '../module.js';
 import { DIALECTS } from './dialects.js';
 import { BloomFilter } from './filter.js';
 import { BLOOM_TYPE, decodeFilter } from './format.js';
 import { ItemHash, SEED_BYTES } from './hash.js';
+import { INFO_WORDS, REDIS_INFO_WORDS } from './info.js';
 import {
   type BloomSettings,
   type CreationOptions,
@@ -65,90 +76,203 @@ const READS = { flags: ['readonly', 'fast'], acl: ['read', 'fast', 'bloom'] } as
 const WRITES = { flags: ['write', 'denyoom', 'fast'], acl: ['write', 'fast', 'bloom'] } as const;
 const LOADS = { flags: ['write', 'denyoom'], acl: ['write', 'bloom'] } as const;
 
+const KEY_AND_ITEM = [keyArg(), text('item')];
+const KEY_AND_ITEMS = [keyArg(), many(text('item'))];
+const RESERVE_ARGS = [keyArg(), double('error-rate'), integer('capacity')];
+const EXPANSION = integer('factor', { token: 'EXPANSION' });
+const NONSCALING = word('NONSCALING');
+const SCALING = optional(oneOf('scaling', [EXPANSION, NONSCALING]));
+
+function infoArgs(fields: readonly string[]): ArgumentSpec[] {
+  const choices = fields.map((field) => word(field.toUpperCase()));
+  return [keyArg(), optional(oneOf('field', choices))];
+}
+
 /** valkey-bloom gives all commands arity -1 and one key spec, and each checks the number of its arguments itself. */
 function bloomCommand(
-  name: string,
-  kind: { readonly flags: readonly CommandFlag[]; readonly acl: readonly string[] },
+  spec: Omit<ModuleCommandSpec, 'arity' | 'keys'>,
   [fewest, most]: readonly [number, number],
   run: (call: Call, host: Host) => void,
 ): ModuleCommand<BloomSettings> {
   const keys = [key(1, ['RW', 'access', 'update'])];
   const checkedRun = (call: Call, host: Host) => {
-    if (call.argc < fewest || call.argc > most) throw wrongArity(name);
+    if (call.argc < fewest || call.argc > most) throw wrongArity(spec.name);
     try {
       run(call, host);
     } catch (error) {
       throw DIALECTS[host.emulate].texts.get(error) ?? error;
     }
   };
-  return command({ name, arity: -1, keys, ...kind }, checkedRun, { takesFastPath: true });
+  return command({ ...spec, arity: -1, keys }, checkedRun, { takesFastPath: true });
 }
 
 export const BLOOM_COMMANDS = [
-  bloomCommand('BF.ADD', WRITES, [3, 3], (call, host) => insert(call, host, 2, null, false)),
-  bloomCommand('BF.MADD', WRITES, [3, Infinity], (call, host) => insert(call, host, 2, null, true)),
+  bloomCommand(
+    {
+      name: 'BF.ADD',
+      ...WRITES,
+      args: KEY_AND_ITEM,
+      summary: 'Adds an item, creating the filter if necessary.',
+    },
+    [3, 3],
+    (call, host) => insert(call, host, 2, null, false),
+  ),
+  bloomCommand(
+    {
+      name: 'BF.MADD',
+      ...WRITES,
+      args: KEY_AND_ITEMS,
+      summary: 'Adds several items, creating the filter if necessary.',
+    },
+    [3, Infinity],
+    (call, host) => insert(call, host, 2, null, true),
+  ),
 
-  bloomCommand('BF.INSERT', WRITES, [2, Infinity], (call, host) => {
-    const options = readInsertOptions(call, host.settings);
-    if (options.scaleTo !== null && !call.mustObey) checkScale(host, options, options.scaleTo);
-    if (!options.mayCreate && writeValue(call, 1, BLOOM_TYPE) === null) throw NOT_FOUND;
-    insert(call, host, options.itemsAt, options, true);
-  }),
+  bloomCommand(
+    {
+      name: 'BF.INSERT',
+      ...WRITES,
+      args: [
+        keyArg(),
+        integer('capacity', { token: 'CAPACITY', optional: true }),
+        double('error-rate', { token: 'ERROR', optional: true }),
+        SCALING,
+        double('ratio', { token: 'TIGHTENING', optional: true }),
+        text('seed', { token: 'SEED', optional: true }),
+        integer('scaled-capacity', { token: 'VALIDATESCALETO', optional: true }),
+        optional(word('NOCREATE')),
+        many(text('item', { token: 'ITEMS', optional: true })),
+      ],
+      summary: 'Like BF.MADD, with options for creating the filter.',
+    },
+    [2, Infinity],
+    (call, host) => {
+      const options = readInsertOptions(call, host.settings);
+      if (options.scaleTo !== null && !call.mustObey) checkScale(host, options, options.scaleTo);
+      if (!options.mayCreate && writeValue(call, 1, BLOOM_TYPE) === null) throw NOT_FOUND;
+      insert(call, host, options.itemsAt, options, true);
+    },
+  ),
 
-  bloomCommand('BF.RESERVE', WRITES, [4, 7], (call, host) => {
-    const options = DIALECTS[host.emulate].readReserveOptions(call, host.settings);
-    if (writeValue(call, 1, BLOOM_TYPE) !== null) throw ITEM_EXISTS;
-    propagateCreation(call, create(call, host, options), 0, 0);
-    call.changed(1, EventClass.generic, 'bloom.reserve');
-    call.reply.ok();
-  }),
+  bloomCommand(
+    {
+      name: 'BF.RESERVE',
+      ...WRITES,
+      args: [...RESERVE_ARGS, SCALING],
+      redisArgs: [...RESERVE_ARGS, optional(EXPANSION), optional(NONSCALING)],
+      summary: 'Creates an empty filter with a given false-positive rate and capacity.',
+    },
+    [4, 7],
+    (call, host) => {
+      const options = DIALECTS[host.emulate].readReserveOptions(call, host.settings);
+      if (writeValue(call, 1, BLOOM_TYPE) !== null) throw ITEM_EXISTS;
+      propagateCreation(call, create(call, host, options), 0, 0);
+      call.changed(1, EventClass.generic, 'bloom.reserve');
+      call.reply.ok();
+    },
+  ),
 
-  bloomCommand('BF.LOAD', LOADS, [3, 3], (call, host) => {
-    if (writeValue(call, 1, BLOOM_TYPE) !== null) throw BUSY_KEY;
-    const filter = decodeFilter(call.keyspace, call.bytes(2));
-    if (filter.reportedSize > limitOf(call, host)) {
-      filter.free();
-      throw OVER_MEMORY_LIMIT;
-    }
-    addValue(call, 1, BLOOM_TYPE, filter);
-    call.changed(1, EventClass.generic, 'bloom.reserve');
-    call.reply.ok();
-  }),
+  bloomCommand(
+    {
+      name: 'BF.LOAD',
+      ...LOADS,
+      args: [keyArg(), text('data')],
+      summary: 'Creates a filter from the serialized form that AOF rewrites use.',
+    },
+    [3, 3],
+    (call, host) => {
+      if (writeValue(call, 1, BLOOM_TYPE) !== null) throw BUSY_KEY;
+      const filter = decodeFilter(call.keyspace, call.bytes(2));
+      if (filter.reportedSize > limitOf(call, host)) {
+        filter.free();
+        throw OVER_MEMORY_LIMIT;
+      }
+      addValue(call, 1, BLOOM_TYPE, filter);
+      call.changed(1, EventClass.generic, 'bloom.reserve');
+      call.reply.ok();
+    },
+  ),
 
-  bloomCommand('BF.EXISTS', READS, [3, 3], (call, host) => {
-    replyExists(call, host, DIALECTS[host.emulate].filterToAsk(call), 2);
-  }),
+  bloomCommand(
+    {
+      name: 'BF.EXISTS',
+      ...READS,
+      args: KEY_AND_ITEM,
+      summary: 'Checks whether an item is probably present.',
+    },
+    [3, 3],
+    (call, host) => {
+      replyExists(call, host, DIALECTS[host.emulate].filterToAsk(call), 2);
+    },
+  ),
 
-  bloomCommand('BF.MEXISTS', READS, [3, Infinity], (call, host) => {
-    const filter = DIALECTS[host.emulate].filterToAsk(call);
-    call.reply.array(call.argc - 2);
-    for (let i = 2; i < call.argc; i++) replyExists(call, host, filter, i);
-  }),
+  bloomCommand(
+    {
+      name: 'BF.MEXISTS',
+      ...READS,
+      args: KEY_AND_ITEMS,
+      summary: 'Checks which of the given items are probably present.',
+    },
+    [3, Infinity],
+    (call, host) => {
+      const filter = DIALECTS[host.emulate].filterToAsk(call);
+      call.reply.array(call.argc - 2);
+      for (let i = 2; i < call.argc; i++) replyExists(call, host, filter, i);
+    },
+  ),
 
-  bloomCommand('BF.CARD', READS, [2, 2], (call) => {
-    call.reply.integer(readValue(call, 1, BLOOM_TYPE)?.items ?? 0);
-  }),
+  bloomCommand(
+    {
+      name: 'BF.CARD',
+      ...READS,
+      args: [keyArg()],
+      summary: 'Counts the items that were added to a filter.',
+    },
+    [2, 2],
+    (call) => {
+      call.reply.integer(readValue(call, 1, BLOOM_TYPE)?.items ?? 0);
+    },
+  ),
 
-  bloomCommand('BF.INFO', READS, [2, 3], (call, host) => {
-    const filter = readValue(call, 1, BLOOM_TYPE);
-    if (filter === null) throw NOT_FOUND;
-    DIALECTS[host.emulate].replyInfo(call, filter, host.settings['bloom-memory-usage-limit']);
-  }),
+  bloomCommand(
+    {
+      name: 'BF.INFO',
+      ...READS,
+      args: infoArgs(INFO_WORDS),
+      redisArgs: infoArgs(REDIS_INFO_WORDS),
+      summary: "Returns one or all of a filter's properties.",
+    },
+    [2, 3],
+    (call, host) => {
+      const filter = readValue(call, 1, BLOOM_TYPE);
+      if (filter === null) throw NOT_FOUND;
+      DIALECTS[host.emulate].replyInfo(call, filter, host.settings['bloom-memory-usage-limit']);
+    },
+  ),
 
   {
     only: 'redis' as const,
-    ...bloomCommand('BF.DEBUG', READS, [2, 2], (call) => {
-      const filter = readValue(call, 1, BLOOM_TYPE);
-      if (filter === null) throw NOT_FOUND;
-      call.reply.array(1 + filter.filterCount);
-      call.reply.text(`size:${filter.items}`);
-      for (let i = 0; i < filter.filterCount; i++) {
-        const sizes = `capacity:${filter.capacityOf(i)} size:${filter.itemsOf(i)}`;
-        call.reply.text(
-          `bytes:${filter.bitmapOf(i).length} ${sizes} ratio:${errorRateOf(filter, i)}`,
-        );
-      }
-    }),
+    ...bloomCommand(
+      {
+        name: 'BF.DEBUG',
+        ...READS,
+        args: [keyArg()],
+        summary: 'Reports the size, capacity and error rate of each sub-filter.',
+      },
+      [2, 2],
+      (call) => {
+        const filter = readValue(call, 1, BLOOM_TYPE);
+        if (filter === null) throw NOT_FOUND;
+        call.reply.array(1 + filter.filterCount);
+        call.reply.text(`size:${filter.items}`);
+        for (let i = 0; i < filter.filterCount; i++) {
+          const sizes = `capacity:${filter.capacityOf(i)} size:${filter.itemsOf(i)}`;
+          call.reply.text(
+            `bytes:${filter.bitmapOf(i).length} ${sizes} ratio:${errorRateOf(filter, i)}`,
+          );
+        }
+      },
+    ),
   },
 ];
 

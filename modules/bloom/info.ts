@@ -64,13 +64,14 @@ export function replyInfo(call: Call, filter: BloomFilter, limitBytes: number): 
   }
 }
 
-const OF_REDIS = ['capacity', 'size', 'filters', 'items', 'expansion'];
+export const INFO_WORDS = FIELDS.map(({ word }) => word);
+export const REDIS_INFO_WORDS = ['capacity', 'size', 'filters', 'items', 'expansion'];
 
 /** As RedisBloom: a map of five fields. One field is an array of its value in RESP2, and a map in RESP3. */
 export function replyRedisInfo(call: Call, filter: BloomFilter, limitBytes: number): void {
   const { argc, reply } = call;
   const fields = FIELDS.filter(
-    ({ word }) => OF_REDIS.includes(word) && (argc === 2 || call.is(2, word)),
+    ({ word }) => REDIS_INFO_WORDS.includes(word) && (argc === 2 || call.is(2, word)),
   );
   if (fields.length === 0) throw INVALID_INFO_FIELD;
   const hasTitles = argc === 2 || reply.resp === 3;

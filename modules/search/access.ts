@@ -13,15 +13,15 @@ const HEAP_PER_BYTE = 8;
 
 export type SearchCommand = ModuleCommand<SearchSettings, SearchState>;
 
+export const READS = { flags: ['readonly'], acl: ['read', 'slow', 'search'] } as const;
+export const WRITES = { flags: ['write', 'fast'], acl: ['write', 'fast', 'search'] } as const;
+
 /** All have the arity -1, as in valkey-search, and count their arguments themselves. */
 export function searchCommand(
-  name: string,
-  flags: ModuleCommandSpec['flags'],
-  categories: readonly string[],
+  spec: Omit<ModuleCommandSpec, 'arity'>,
   run: SearchCommand['run'],
 ): SearchCommand {
-  const spec = { name, arity: -1, flags, acl: [...categories, 'search'] };
-  return command<SearchSettings, SearchState>(spec, (call, host, state) => {
+  return command<SearchSettings, SearchState>({ ...spec, arity: -1 }, (call, host, state) => {
     // A flush earlier in the pipeline has dropped indexes that the cluster has.
     if (!call.mustObey) state.peer?.gossip.apply();
     try {

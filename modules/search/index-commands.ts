@@ -5,9 +5,18 @@ import { latin1 } from '../../protocol/bytes/bytes.js';
 import { unknownCommand } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
-import { type Call, EventClass, type ReplyWriter } from '../module.js';
-import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
+import {
+  type Call,
+  EventClass,
+  type ModuleCommandSpec,
+  optional,
+  type ReplyWriter,
+  text,
+  word,
+} from '../module.js';
+import { indexAt, type SearchCommand, searchCommand, WRITES, wordAt, wordsFrom } from './access.js';
 import { clusterInfo, primaryInfo } from './cluster/info.js';
+import { createArgs, INDEX, INFO_ARGS } from './command-args.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { dropInSteps } from './index/deletion.js';
 import { checkPaths } from './index/document-readers.js';
@@ -23,6 +32,7 @@ import { ArgumentReader, failure, unexpected } from './syntax/arguments.js';
 import { writeInfo } from './syntax/replies.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
+const ADMIN = { flags: ['readonly', 'admin'], acl: ['read', 'admin', 'slow', 'search'] } as const;
 
 const ALIAS_EXISTS = failure('Alias already exists');
 
@@ -47,9 +57,14 @@ export function define(
 }
 
 const create = searchCommand(
-  'FT.CREATE',
-  ['write', 'denyoom', 'fast'],
-  ['write', 'fast'],
+  {
+    name: 'FT.CREATE',
+    ...WRITES,
+    flags: ['write', 'denyoom', 'fast'],
+    args: createArgs('valkey'),
+    redisArgs: createArgs('redis'),
+    summary: 'Defines an index on hashes or JSON documents.',
+  },
   (call, host, state) => {
     const { dialect, registry } = state;
     const words = wordsFrom(call, 1);
@@ -86,9 +101,12 @@ const create = searchCommand(
 );
 
 const dropIndex = searchCommand(
-  'FT.DROPINDEX',
-  ['write', 'fast'],
-  ['write', 'fast'],
+  {
+    name: 'FT.DROPINDEX',
+    ...WRITES,
+    args: [INDEX, optional(word('DD'))],
+    summary: 'Drops an index. DD also deletes its documents.',
+  },
   (call, host, state) => {
     const deletesDocuments = call.argc === 3 && call.is(2, 'dd');
     if (call.argc !== 2 && !deletesDocuments) throw wrongArity('FT.DROPINDEX');
@@ -132,9 +150,13 @@ function deleteKeys({ db, effects }: Call, keys: Iterable<string>): void {
 }
 
 const info = searchCommand(
-  'FT.INFO',
-  ['readonly', 'fast'],
-  ['read', 'fast'],
+  {
+    name: 'FT.INFO',
+    flags: ['readonly', 'fast'],
+    acl: ['read', 'fast', 'search'],
+    args: INFO_ARGS,
+    summary: "Reports an index's definition, size and backfill state.",
+  },
   (call, host, state) => {
     if (call.argc < 2) throw wrongArity('FT.INFO');
     const index = indexAt(call, 1, host, state);
@@ -169,9 +191,7 @@ const info = searchCommand(
 );
 
 const list = searchCommand(
-  'FT._LIST',
-  ['readonly', 'admin'],
-  ['read', 'admin', 'slow'],
+  { name: 'FT._LIST', ...ADMIN, summary: 'Lists the indexes in the selected database.' },
   (call, _host, { registry }) => {
     if (call.argc !== 1) throw wrongArity('FT._LIST');
     writeInfo(
@@ -181,22 +201,26 @@ const list = searchCommand(
   },
 );
 
-function aliasSetter(name: string, replaces: boolean): SearchCommand {
-  return searchCommand(name, ['write', 'fast'], ['write', 'fast'], (call, host, state) => {
-    if (call.argc !== 3) throw wrongArity(name);
-    const index = indexAt(call, 2, host, state);
-    const previous = state.registry.aliasesIn(call.db).get(wordAt(call, 1));
-    if (previous !== undefined && !replaces) throw ALIAS_EXISTS;
-    if (previous !== undefined) checkAccess(host.callerOf(call), previous.schema);
-    const change = () => state.registry.setAlias(wordAt(call, 1), index);
-    define(call, state, change, replaces ? undefined : ALIAS_EXISTS);
-  });
+function aliasSetter(
+  spec: Pick<ModuleCommandSpec, 'name' | 'summary'>,
+  replaces: boolean,
+): SearchCommand {
+  return searchCommand(
+    { ...spec, ...WRITES, args: [text('alias'), INDEX] },
+    (call, host, state) => {
+      if (call.argc !== 3) throw wrongArity(spec.name);
+      const index = indexAt(call, 2, host, state);
+      const previous = state.registry.aliasesIn(call.db).get(wordAt(call, 1));
+      if (previous !== undefined && !replaces) throw ALIAS_EXISTS;
+      if (previous !== undefined) checkAccess(host.callerOf(call), previous.schema);
+      const change = () => state.registry.setAlias(wordAt(call, 1), index);
+      define(call, state, change, replaces ? undefined : ALIAS_EXISTS);
+    },
+  );
 }
 
 const aliasDel = searchCommand(
-  'FT.ALIASDEL',
-  ['write', 'fast'],
-  ['write', 'fast'],
+  { name: 'FT.ALIASDEL', ...WRITES, args: [text('alias')], summary: 'Removes an alias.' },
   (call, host, state) => {
     const { registry } = state;
     if (call.argc !== 2) throw wrongArity('FT.ALIASDEL');
@@ -207,9 +231,7 @@ const aliasDel = searchCommand(
 );
 
 const aliasList = searchCommand(
-  'FT._ALIASLIST',
-  ['readonly', 'admin'],
-  ['read', 'admin', 'slow'],
+  { name: 'FT._ALIASLIST', ...ADMIN, summary: 'Lists the index aliases.' },
   (call, _host, { registry }) => {
     if (call.argc !== 1) throw wrongArity('FT._ALIASLIST');
     const aliases = registry.aliasesIn(call.db);
@@ -224,9 +246,7 @@ const aliasList = searchCommand(
 
 /** valkey-search lists it, and answers like this unless it was started in its developers' mode. */
 const debug = searchCommand(
-  'FT._DEBUG',
-  ['readonly', 'admin'],
-  ['read', 'admin', 'slow'],
+  { name: 'FT._DEBUG', ...ADMIN, summary: 'Unsupported: replies as if the command were unknown.' },
   (call) => {
     const quoted = wordsFrom(call, 1).map((word) => `'${word.slice(0, MAX_QUOTED_ARGUMENT)}' `);
     throw unknownCommand(call.text(0), quoted.join('').trimEnd());
@@ -238,8 +258,14 @@ export const INDEX_COMMANDS: readonly SearchCommand[] = [
   dropIndex,
   info,
   list,
-  aliasSetter('FT.ALIASADD', false),
-  aliasSetter('FT.ALIASUPDATE', true),
+  aliasSetter({ name: 'FT.ALIASADD', summary: 'Gives an index an additional name.' }, false),
+  aliasSetter(
+    {
+      name: 'FT.ALIASUPDATE',
+      summary: 'Points an alias at an index, creating the alias if necessary.',
+    },
+    true,
+  ),
   aliasDel,
   aliasList,
   debug,

@@ -1,8 +1,8 @@
 /** The commands that take a query. */
 
 import { wrongArity } from '../../protocol/refusals/common.js';
-import type { Call, ReplyWriter, Steps } from '../module.js';
-import { indexAt, type SearchCommand, searchCommand, wordsFrom } from './access.js';
+import type { Call, ModuleCommandSpec, ReplyWriter, Steps } from '../module.js';
+import { indexAt, READS, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import type { AggregatePlan } from './aggregate/parser.js';
 import { loadRows } from './aggregate/rows.js';
 import { runStages } from './aggregate/stages.js';
@@ -13,6 +13,7 @@ import {
   splitSearch,
   splitStatistics,
 } from './cluster/split-query.js';
+import { aggregateArgs, profileArgs, searchArgs } from './command-args.js';
 import type { IndexUse } from './dialects/dialect.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
@@ -169,48 +170,74 @@ function* counted(
   }
 }
 
-function queryCommand(name: string, run: SearchCommand['run']): SearchCommand {
-  return searchCommand(name, ['readonly', 'denyoom'], ['read', 'slow'], run);
-}
+const QUERIES = { ...READS, flags: ['readonly', 'denyoom'] } as const;
 
-const search = queryCommand('FT.SEARCH', (call, host, state) =>
-  answerQuery(call, host, state, (asker, scope) => searchJob(asker, scope, wordsFrom(call, 2))),
+const search = searchCommand(
+  {
+    name: 'FT.SEARCH',
+    ...QUERIES,
+    args: searchArgs('valkey'),
+    redisArgs: searchArgs('redis'),
+    summary: 'Finds documents by text, tag, numeric range or vector similarity.',
+  },
+  (call, host, state) =>
+    answerQuery(call, host, state, (asker, scope) => searchJob(asker, scope, wordsFrom(call, 2))),
 );
 
-const aggregate = queryCommand('FT.AGGREGATE', (call, host, state) =>
-  answerQuery(call, host, state, (asker, scope) => aggregateJob(asker, scope, wordsFrom(call, 2))),
+const aggregate = searchCommand(
+  {
+    name: 'FT.AGGREGATE',
+    ...QUERIES,
+    args: aggregateArgs('valkey'),
+    redisArgs: aggregateArgs('redis'),
+    summary: 'Runs a query, then groups, transforms, filters or sorts the matches.',
+  },
+  (call, host, state) =>
+    answerQuery(call, host, state, (asker, scope) =>
+      aggregateJob(asker, scope, wordsFrom(call, 2)),
+    ),
 );
 
-/** `FT.PROFILE index SEARCH|AGGREGATE [LIMITED] QUERY query …`. The profile is short, so LIMITED leaves nothing out. */
-const profile = queryCommand('FT.PROFILE', (call, host, state) => {
-  const { clock } = call;
-  const startMs = clock.elapsedMs();
-  let parsedMs = startMs;
-  const parse = (asker: Asker, scope: QueryScope) => {
-    const words = new ArgumentReader(wordsFrom(call, 2));
-    const makeJob = words.choice(['SEARCH', 'AGGREGATE']) === 'SEARCH' ? searchJob : aggregateJob;
-    words.accept('LIMITED');
-    words.choice(['QUERY']);
-    const job = makeJob(asker, scope, words.take(words.remaining));
-    parsedMs = clock.elapsedMs();
-    return job;
-  };
-  answerQuery(call, host, state, parse, ({ answer, matchCount, resultCount }) => {
-    return state.dialect.profileReply(answer, {
-      'parse.time': parsedMs - startMs,
-      'query.time': clock.elapsedMs() - parsedMs,
-      'all.count': matchCount,
-      'result.count': resultCount,
+/** The profile is short, so LIMITED leaves nothing out. */
+const profile = searchCommand(
+  {
+    name: 'FT.PROFILE',
+    ...QUERIES,
+    args: profileArgs('valkey'),
+    redisArgs: profileArgs('redis'),
+    summary: 'Runs a query and returns its reply with timings.',
+  },
+  (call, host, state) => {
+    const { clock } = call;
+    const startMs = clock.elapsedMs();
+    let parsedMs = startMs;
+    const parse = (asker: Asker, scope: QueryScope) => {
+      const words = new ArgumentReader(wordsFrom(call, 2));
+      const makeJob = words.choice(['SEARCH', 'AGGREGATE']) === 'SEARCH' ? searchJob : aggregateJob;
+      words.accept('LIMITED');
+      words.choice(['QUERY']);
+      const job = makeJob(asker, scope, words.take(words.remaining));
+      parsedMs = clock.elapsedMs();
+      return job;
+    };
+    answerQuery(call, host, state, parse, ({ answer, matchCount, resultCount }) => {
+      return state.dialect.profileReply(answer, {
+        'parse.time': parsedMs - startMs,
+        'query.time': clock.elapsedMs() - parsedMs,
+        'all.count': matchCount,
+        'result.count': resultCount,
+      });
     });
-  });
-});
+  },
+);
 
 function explainer(
-  name: string,
+  spec: Pick<ModuleCommandSpec, 'name' | 'summary'>,
   write: (reply: ReplyWriter, lines: string[]) => void,
 ): SearchCommand {
-  return searchCommand(name, ['readonly'], ['read', 'slow'], (call, host, state) => {
-    if (call.argc < 3) throw wrongArity(name);
+  const syntax = { args: searchArgs('valkey'), redisArgs: searchArgs('redis') };
+  return searchCommand({ ...spec, ...READS, ...syntax }, (call, host, state) => {
+    if (call.argc < 3) throw wrongArity(spec.name);
     const scope = scopeOf(call, host, state, 'explanation');
     const { dialect } = state;
     write(call.reply, dialect.explain(dialect.parseSearch(scope, wordsFrom(call, 2)).query));
@@ -221,9 +248,14 @@ export const QUERY_COMMANDS: readonly SearchCommand[] = [
   search,
   aggregate,
   profile,
-  explainer('FT.EXPLAIN', (reply, lines) => reply.latin1(`${lines.join('\n')}\n`)),
-  explainer('FT.EXPLAINCLI', (reply, lines) => {
-    reply.array(lines.length);
-    for (const line of lines) reply.latin1(line);
-  }),
+  explainer({ name: 'FT.EXPLAIN', summary: 'Shows how a query is parsed.' }, (reply, lines) =>
+    reply.latin1(`${lines.join('\n')}\n`),
+  ),
+  explainer(
+    { name: 'FT.EXPLAINCLI', summary: 'Like FT.EXPLAIN, but returns an array of lines.' },
+    (reply, lines) => {
+      reply.array(lines.length);
+      for (const line of lines) reply.latin1(line);
+    },
+  ),
 ];

@@ -2,9 +2,10 @@
 
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
-import type { Steps } from '../module.js';
-import { indexAt, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
+import { type Steps, text } from '../module.js';
+import { indexAt, READS, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
 import { splitTagValues } from './cluster/split-query.js';
+import { ALTER_ARGS, CURSOR_ARGS, INDEX } from './command-args.js';
 import { WIDEST_LIMITS } from './index/create.js';
 import { checkPaths } from './index/document-readers.js';
 import { schemaWords } from './index/schema.js';
@@ -19,9 +20,13 @@ import type { PendingReply } from './syntax/replies.js';
 
 /** Replicas and the AOF get the index anew, in commands that valkey-search has too. */
 const alter = searchCommand(
-  'FT.ALTER',
-  ['write', 'denyoom'],
-  ['write', 'slow'],
+  {
+    name: 'FT.ALTER',
+    flags: ['write', 'denyoom'],
+    acl: ['write', 'slow', 'search'],
+    args: ALTER_ARGS,
+    summary: 'Adds fields to an index and reindexes its keys.',
+  },
   (call, host, state) => {
     const { registry } = state;
     const index = indexAt(call, 1, host, state);
@@ -45,37 +50,52 @@ const alter = searchCommand(
   },
 );
 
-const tagVals = searchCommand('FT.TAGVALS', ['readonly'], ['read', 'slow'], (call, host, state) => {
-  if (call.argc !== 3) throw wrongArity('FT.TAGVALS');
-  const [scope, alias, { arena }] = [scopeOf(call, host, state), wordAt(call, 2), targetOf(call)];
-  const split = splitTagValues(scope, alias);
-  const gathering = state.peer?.gatherer(call, scope, [alias])(split) ?? tagValues(scope, alias);
-  function* steps(): Steps<PendingReply> {
-    const tags = yield* gathering;
-    const writeTags = yield* listReply(arena, tags, (reply, tag) => reply.latin1(tag));
-    return (reply) => {
-      reply.set(tags.length);
-      writeTags(reply);
-    };
-  }
-  host.replyInSteps(call, steps(), { timeoutMs: split.query.timeoutMs, timedOut: TIMED_OUT });
-});
+const tagVals = searchCommand(
+  {
+    name: 'FT.TAGVALS',
+    ...READS,
+    args: [INDEX, text('field')],
+    summary: 'Lists the distinct values of a tag field.',
+  },
+  (call, host, state) => {
+    if (call.argc !== 3) throw wrongArity('FT.TAGVALS');
+    const [scope, alias, { arena }] = [scopeOf(call, host, state), wordAt(call, 2), targetOf(call)];
+    const split = splitTagValues(scope, alias);
+    const gathering = state.peer?.gatherer(call, scope, [alias])(split) ?? tagValues(scope, alias);
+    function* steps(): Steps<PendingReply> {
+      const tags = yield* gathering;
+      const writeTags = yield* listReply(arena, tags, (reply, tag) => reply.latin1(tag));
+      return (reply) => {
+        reply.set(tags.length);
+        writeTags(reply);
+      };
+    }
+    host.replyInSteps(call, steps(), { timeoutMs: split.query.timeoutMs, timedOut: TIMED_OUT });
+  },
+);
 
-/** `FT.CURSOR READ index id [COUNT n]` and `FT.CURSOR DEL index id`. */
-const cursor = searchCommand('FT.CURSOR', ['readonly'], ['read', 'slow'], (call, host, state) => {
-  if (call.argc < 4) throw wrongArity('FT.CURSOR');
-  const { cursors } = state;
-  const words = new ArgumentReader(wordsFrom(call, 1));
-  const isRead = words.choice(['READ', 'DEL']) === 'READ';
-  words.next();
-  const found = cursors.get(indexAt(call, 2, host, state, 'query'), words.count());
-  const count = isRead && words.accept('COUNT') ? words.count(MAX_UINT32) : 0;
-  if (words.remaining > 0) throw unexpected(words.next());
-  found.count = count || found.count;
-  if (isRead) return host.replyInSteps(call, cursors.read(targetOf(call), found));
-  cursors.delete(found);
-  call.reply.ok();
-});
+const cursor = searchCommand(
+  {
+    name: 'FT.CURSOR',
+    ...READS,
+    args: CURSOR_ARGS,
+    summary: 'Fetches more rows from an aggregation cursor, or closes it.',
+  },
+  (call, host, state) => {
+    if (call.argc < 4) throw wrongArity('FT.CURSOR');
+    const { cursors } = state;
+    const words = new ArgumentReader(wordsFrom(call, 1));
+    const isRead = words.choice(['READ', 'DEL']) === 'READ';
+    words.next();
+    const found = cursors.get(indexAt(call, 2, host, state, 'query'), words.count());
+    const count = isRead && words.accept('COUNT') ? words.count(MAX_UINT32) : 0;
+    if (words.remaining > 0) throw unexpected(words.next());
+    found.count = count || found.count;
+    if (isRead) return host.replyInSteps(call, cursors.read(targetOf(call), found));
+    cursors.delete(found);
+    call.reply.ok();
+  },
+);
 
 const LEFT_OUT =
   'HYBRID SUGADD SUGDEL SUGGET SUGLEN SPELLCHECK DICTADD DICTDEL DICTDUMP SYNUPDATE SYNDUMP CONFIG ADD DEL DROP GET MGET'.split(
@@ -87,8 +107,11 @@ export const REDIS_COMMANDS: readonly SearchCommand[] = [
   tagVals,
   cursor,
   ...LEFT_OUT.map((name) =>
-    searchCommand(`FT.${name}`, ['readonly'], ['read', 'slow'], () => {
-      throw leftOut(`FT.${name}`);
-    }),
+    searchCommand(
+      { name: `FT.${name}`, ...READS, summary: 'Unsupported: returns an error.' },
+      () => {
+        throw leftOut(`FT.${name}`);
+      },
+    ),
   ),
 ].map((command) => ({ ...command, only: 'redis' }));

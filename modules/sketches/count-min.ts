@@ -8,19 +8,29 @@ import {
   BlockValue,
   blockType,
   type Call,
+  double,
+  integer,
   type Keyspace,
+  keyArg,
+  many,
   type Refusal,
   refusal,
   wrongArity,
 } from '../module.js';
 import {
   changed,
-  commandsOf,
   type Host,
+  KEY_AND_INCREMENTS,
+  KEY_AND_ITEMS,
+  MERGED_KEYS,
+  merges,
   readInteger,
+  reads,
   replyEach,
   replyInfo,
   SketchKeys,
+  sketchCommand,
+  writes,
 } from './family.js';
 import { cellOf, hashOf, type ItemHash, isIntegerIn, MAX_DEPTH } from './numbers.js';
 
@@ -83,33 +93,86 @@ const KEYS = new SketchKeys(
   failure('key does not exist'),
   failure('key already exists'),
 );
-const command = commandsOf('cms');
 
 export const COUNT_MIN_COMMANDS = [
-  command('CMS.INITBYDIM', 4, 'writes', 'fast', (call, host) => {
-    const width = readInteger(call, 2, failure('invalid width'), 1);
-    const depth = readInteger(call, 3, failure('invalid depth'), 1);
-    create(call, host, width, depth);
-  }),
+  sketchCommand(
+    {
+      name: 'CMS.INITBYDIM',
+      arity: 4,
+      ...writes('cms', 'fast'),
+      args: [keyArg(), integer('width'), integer('depth')],
+      summary: 'Creates a count-min sketch with a given width and depth.',
+    },
+    (call, host) => {
+      const width = readInteger(call, 2, failure('invalid width'), 1);
+      const depth = readInteger(call, 3, failure('invalid depth'), 1);
+      create(call, host, width, depth);
+    },
+  ),
 
-  command('CMS.INITBYPROB', 4, 'writes', 'fast', (call, host) => {
-    const error = readFraction(call, 2, failure('invalid overestimation value'));
-    const probability = readFraction(call, 3, failure('invalid prob value'));
-    // By Markov's inequality, each row exceeds the error bound with a probability of at most 1/2.
-    let depth = 0;
-    for (let scaled = probability; scaled < 1; scaled *= 2) depth++;
-    create(call, host, Math.ceil(2 / error), depth);
-  }),
+  sketchCommand(
+    {
+      name: 'CMS.INITBYPROB',
+      arity: 4,
+      ...writes('cms', 'fast'),
+      args: [keyArg(), double('error'), double('probability')],
+      summary: 'Creates a count-min sketch that is sized for an error bound.',
+    },
+    (call, host) => {
+      const error = readFraction(call, 2, failure('invalid overestimation value'));
+      const probability = readFraction(call, 3, failure('invalid prob value'));
+      // By Markov's inequality, each row exceeds the error bound with a probability of at most 1/2.
+      let depth = 0;
+      for (let scaled = probability; scaled < 1; scaled *= 2) depth++;
+      create(call, host, Math.ceil(2 / error), depth);
+    },
+  ),
 
-  command('CMS.INCRBY', -4, 'writes', 'slow', increment),
-  command('CMS.MERGE', -4, 'merges', 'slow', merge),
+  sketchCommand(
+    {
+      name: 'CMS.INCRBY',
+      arity: -4,
+      ...writes('cms'),
+      args: KEY_AND_INCREMENTS,
+      summary: 'Increments items in a count-min sketch and returns their new estimates.',
+    },
+    increment,
+  ),
+  sketchCommand(
+    {
+      name: 'CMS.MERGE',
+      arity: -4,
+      ...merges('cms'),
+      args: [...MERGED_KEYS, many(integer('weight', { token: 'WEIGHTS', optional: true }))],
+      summary: 'Replaces a count-min sketch with the weighted sum of the sources.',
+    },
+    merge,
+  ),
 
-  command('CMS.QUERY', -3, 'reads', 'slow', (call) => {
-    const sketch = KEYS.read(call);
-    replyEach(call, (i) => call.reply.integer(sketch.estimate(hashOf(call.bytes(i)))));
-  }),
+  sketchCommand(
+    {
+      name: 'CMS.QUERY',
+      arity: -3,
+      ...reads('cms'),
+      args: KEY_AND_ITEMS,
+      summary: 'Estimates the counts of items in a count-min sketch.',
+    },
+    (call) => {
+      const sketch = KEYS.read(call);
+      replyEach(call, (i) => call.reply.integer(sketch.estimate(hashOf(call.bytes(i)))));
+    },
+  ),
 
-  command('CMS.INFO', 2, 'reads', 'fast', (call) => replyInfo(call, KEYS.read(call).info)),
+  sketchCommand(
+    {
+      name: 'CMS.INFO',
+      arity: 2,
+      ...reads('cms', 'fast'),
+      args: [keyArg()],
+      summary: 'Returns the properties of a count-min sketch.',
+    },
+    (call) => replyInfo(call, KEYS.read(call).info),
+  ),
 ];
 
 function readFraction(call: Call, i: number, error: Refusal): number {

@@ -4,7 +4,20 @@
  * A replica may have different settings, and does not apply their limits to its primary's commands. A new filter is
  * therefore propagated with all its options, and an item is propagated only if it was added.
  */
-import { type Call, readKey, readValue, refusal, writeValue, wrongArity } from '../module.js';
+import {
+  type Call,
+  integer,
+  keyArg,
+  many,
+  optional,
+  readKey,
+  readValue,
+  refusal,
+  text,
+  word,
+  writeValue,
+  wrongArity,
+} from '../module.js';
 import {
   CUCKOO_LIMITS,
   CUCKOO_TYPE,
@@ -14,14 +27,17 @@ import {
 } from './cuckoo.js';
 import {
   changed,
-  commandsOf,
   type Host,
+  KEY_AND_ITEMS,
   maxBytes,
   readInteger,
+  reads,
   replyEach,
   replyInfo,
   type SketchCommand,
   SketchKeys,
+  sketchCommand,
+  writes,
 } from './family.js';
 import { hashOf } from './numbers.js';
 
@@ -35,58 +51,162 @@ const BAD_ITERATOR = refusal('ERR', 'invalid iterator');
 const Added = { no: 0, yes: 1, full: -1 } as const;
 
 const KEYS = new SketchKeys(CUCKOO_TYPE, NOT_FOUND, refusal('ERR', 'item exists'));
-const command = commandsOf('cuckoo');
+
+const KEY_AND_ITEM = [keyArg(), text('item')];
+const INSERT_ARGS = [
+  keyArg(),
+  integer('capacity', { token: 'CAPACITY', optional: true }),
+  optional(word('NOCREATE')),
+  many(text('item', { token: 'ITEMS' })),
+];
 
 export const CUCKOO_COMMANDS = [
-  command('CF.RESERVE', -3, 'writes', 'fast', (call, host) => {
-    const options = { ...defaultOptions(host), capacity: readInteger(call, 2, BAD_CAPACITY, 1) };
-    const names = ['bucketSize', 'maxIterations', 'expansion'] as const;
-    for (let i = 3; i < call.argc; i += 2) {
-      const name = names.find((option) => call.is(i, option.toLowerCase()));
-      if (name === undefined) throw UNKNOWN_ARGUMENT;
-      const min = name === 'expansion' ? 0 : 1;
-      const max = CUCKOO_LIMITS[name];
-      const invalid = refusal(
-        'ERR',
-        `${name.toUpperCase()} must be an integer from ${min} to ${max}`,
-      );
-      options[name] = readInteger(call, i + 1, invalid, min, max);
-    }
-    create(call, host, options);
-    call.reply.ok();
-  }),
+  sketchCommand(
+    {
+      name: 'CF.RESERVE',
+      arity: -3,
+      ...writes('cuckoo', 'fast'),
+      args: [
+        keyArg(),
+        integer('capacity'),
+        integer('size', { token: 'BUCKETSIZE', optional: true }),
+        integer('iterations', { token: 'MAXITERATIONS', optional: true }),
+        integer('factor', { token: 'EXPANSION', optional: true }),
+      ],
+      summary: 'Creates an empty cuckoo filter with a given capacity.',
+    },
+    (call, host) => {
+      const options = { ...defaultOptions(host), capacity: readInteger(call, 2, BAD_CAPACITY, 1) };
+      const names = ['bucketSize', 'maxIterations', 'expansion'] as const;
+      for (let i = 3; i < call.argc; i += 2) {
+        const name = names.find((option) => call.is(i, option.toLowerCase()));
+        if (name === undefined) throw UNKNOWN_ARGUMENT;
+        const min = name === 'expansion' ? 0 : 1;
+        const max = CUCKOO_LIMITS[name];
+        const invalid = refusal(
+          'ERR',
+          `${name.toUpperCase()} must be an integer from ${min} to ${max}`,
+        );
+        options[name] = readInteger(call, i + 1, invalid, min, max);
+      }
+      create(call, host, options);
+      call.reply.ok();
+    },
+  ),
 
-  command('CF.ADD', 3, 'writes', 'slow', (call, host) => addOne(call, host, false)),
-  command('CF.ADDNX', 3, 'writes', 'slow', (call, host) => addOne(call, host, true)),
-  command('CF.INSERT', -4, 'writes', 'slow', (call, host) => insert(call, host, false)),
-  command('CF.INSERTNX', -4, 'writes', 'slow', (call, host) => insert(call, host, true)),
+  sketchCommand(
+    {
+      name: 'CF.ADD',
+      arity: 3,
+      ...writes('cuckoo'),
+      args: KEY_AND_ITEM,
+      summary: 'Adds an item, creating the cuckoo filter if necessary.',
+    },
+    (call, host) => addOne(call, host, false),
+  ),
+  sketchCommand(
+    {
+      name: 'CF.ADDNX',
+      arity: 3,
+      ...writes('cuckoo'),
+      args: KEY_AND_ITEM,
+      summary: 'Like CF.ADD, but skips an item that is probably present.',
+    },
+    (call, host) => addOne(call, host, true),
+  ),
+  sketchCommand(
+    {
+      name: 'CF.INSERT',
+      arity: -4,
+      ...writes('cuckoo'),
+      args: INSERT_ARGS,
+      summary: 'Adds several items, with options for creating the cuckoo filter.',
+    },
+    (call, host) => insert(call, host, false),
+  ),
+  sketchCommand(
+    {
+      name: 'CF.INSERTNX',
+      arity: -4,
+      ...writes('cuckoo'),
+      args: INSERT_ARGS,
+      summary: 'Like CF.INSERT, but skips items that are probably present.',
+    },
+    (call, host) => insert(call, host, true),
+  ),
 
-  command('CF.DEL', 3, 'removes', 'slow', (call) => {
-    const isDeleted = KEYS.write(call).delete(hashOf(call.bytes(2)));
-    if (isDeleted) changed(call, 'cf.del');
-    call.reply.boolean(isDeleted);
-  }),
+  sketchCommand(
+    {
+      name: 'CF.DEL',
+      arity: 3,
+      ...writes('cuckoo'),
+      flags: ['write'],
+      args: KEY_AND_ITEM,
+      summary: 'Removes one occurrence of an item from a cuckoo filter.',
+    },
+    (call) => {
+      const isDeleted = KEYS.write(call).delete(hashOf(call.bytes(2)));
+      if (isDeleted) changed(call, 'cf.del');
+      call.reply.boolean(isDeleted);
+    },
+  ),
 
-  command('CF.EXISTS', 3, 'reads', 'slow', (call) => membershipReplier(call)(2)),
-  command('CF.MEXISTS', -3, 'reads', 'slow', (call) => replyEach(call, membershipReplier(call))),
+  sketchCommand(
+    {
+      name: 'CF.EXISTS',
+      arity: 3,
+      ...reads('cuckoo'),
+      args: KEY_AND_ITEM,
+      summary: 'Checks whether a cuckoo filter probably contains an item.',
+    },
+    (call) => membershipReplier(call)(2),
+  ),
+  sketchCommand(
+    {
+      name: 'CF.MEXISTS',
+      arity: -3,
+      ...reads('cuckoo'),
+      args: KEY_AND_ITEMS,
+      summary: 'Like CF.EXISTS, for several items.',
+    },
+    (call) => replyEach(call, membershipReplier(call)),
+  ),
 
-  command('CF.COUNT', 3, 'reads', 'slow', (call) => {
-    call.reply.integer(readValue(call, 1, CUCKOO_TYPE)?.count(hashOf(call.bytes(2))) ?? 0);
-  }),
+  sketchCommand(
+    {
+      name: 'CF.COUNT',
+      arity: 3,
+      ...reads('cuckoo'),
+      args: KEY_AND_ITEM,
+      summary: 'Estimates how many times a cuckoo filter contains an item.',
+    },
+    (call) => {
+      call.reply.integer(readValue(call, 1, CUCKOO_TYPE)?.count(hashOf(call.bytes(2))) ?? 0);
+    },
+  ),
 
-  command('CF.INFO', 2, 'reads', 'fast', (call) => {
-    const filter = KEYS.read(call);
-    replyInfo(call, {
-      Size: filter.tableBytes,
-      'Number of buckets': filter.lengthOf(0) / filter.get('bucketSize'),
-      'Number of filters': filter.blockCount,
-      'Number of items inserted': filter.get('items'),
-      'Number of items deleted': filter.get('deletions'),
-      'Bucket size': filter.get('bucketSize'),
-      'Expansion rate': filter.get('expansion'),
-      'Max iterations': filter.get('maxIterations'),
-    });
-  }),
+  sketchCommand(
+    {
+      name: 'CF.INFO',
+      arity: 2,
+      ...reads('cuckoo', 'fast'),
+      args: [keyArg()],
+      summary: 'Returns the properties of a cuckoo filter.',
+    },
+    (call) => {
+      const filter = KEYS.read(call);
+      replyInfo(call, {
+        Size: filter.tableBytes,
+        'Number of buckets': filter.lengthOf(0) / filter.get('bucketSize'),
+        'Number of filters': filter.blockCount,
+        'Number of items inserted': filter.get('items'),
+        'Number of items deleted': filter.get('deletions'),
+        'Bucket size': filter.get('bucketSize'),
+        'Expansion rate': filter.get('expansion'),
+        'Max iterations': filter.get('maxIterations'),
+      });
+    },
+  ),
 
   ...chunkCommands('CF', 'cuckoo', CUCKOO_TYPE.name),
   ...chunkCommands('BF', 'bloom', 'bloomfltr'),
@@ -172,26 +292,44 @@ function membershipReplier(call: Call): (i: number) => void {
 
 /** A filter is transferred as a single chunk, its DUMP payload. A partly loaded filter would give false negatives. */
 function chunkCommands(prefix: 'BF' | 'CF', category: string, type: string): SketchCommand[] {
-  const command = commandsOf(category);
+  const filter = prefix === 'CF' ? 'cuckoo filter' : 'Bloom filter';
   return [
-    command(`${prefix}.SCANDUMP`, 3, 'reads', 'slow', (call, host) => {
-      const { reply } = call;
-      // As in Redis, an empty cuckoo filter has no chunk.
-      const isEmpty = prefix === 'CF' && KEYS.read(call).get('items') === 0;
-      const isDone = readInteger(call, 2, BAD_ITERATOR, 0, 1) === 1 || isEmpty;
-      const chunk = isDone ? new Uint8Array(0) : host.dump(call, 1, type);
-      if (chunk === null) throw NOT_FOUND;
-      reply.array(2);
-      reply.integer(isDone ? 0 : 1);
-      if (isDone && prefix === 'CF') reply.nil();
-      else reply.bulk(chunk);
-    }),
-    command(`${prefix}.LOADCHUNK`, 4, 'writes', 'slow', (call, host) => {
-      readInteger(call, 2, BAD_ITERATOR, 1, 1);
-      host.restore(call, 1, type, call.bytes(3));
-      if (prefix === 'CF') call.effects.usedNewerSyntax('verbatim');
-      changed(call, `${prefix.toLowerCase()}.loadchunk`);
-      call.reply.ok();
-    }),
+    sketchCommand(
+      {
+        name: `${prefix}.SCANDUMP`,
+        arity: 3,
+        ...reads(category),
+        args: [keyArg(), integer('iterator')],
+        summary: `Exports a ${filter} for another valkey-ts server.`,
+      },
+      (call, host) => {
+        const { reply } = call;
+        // As in Redis, an empty cuckoo filter has no chunk.
+        const isEmpty = prefix === 'CF' && KEYS.read(call).get('items') === 0;
+        const isDone = readInteger(call, 2, BAD_ITERATOR, 0, 1) === 1 || isEmpty;
+        const chunk = isDone ? new Uint8Array(0) : host.dump(call, 1, type);
+        if (chunk === null) throw NOT_FOUND;
+        reply.array(2);
+        reply.integer(isDone ? 0 : 1);
+        if (isDone && prefix === 'CF') reply.nil();
+        else reply.bulk(chunk);
+      },
+    ),
+    sketchCommand(
+      {
+        name: `${prefix}.LOADCHUNK`,
+        arity: 4,
+        ...writes(category),
+        args: [keyArg(), integer('iterator'), text('data')],
+        summary: `Imports a ${filter} that ${prefix}.SCANDUMP exported.`,
+      },
+      (call, host) => {
+        readInteger(call, 2, BAD_ITERATOR, 1, 1);
+        host.restore(call, 1, type, call.bytes(3));
+        if (prefix === 'CF') call.effects.usedNewerSyntax('verbatim');
+        changed(call, `${prefix.toLowerCase()}.loadchunk`);
+        call.reply.ok();
+      },
+    ),
   ];
 }

@@ -2,17 +2,22 @@
 import {
   addValue,
   type BlockValue,
+  block,
   type Call,
   command,
   EventClass,
   filled,
+  integer,
   key,
+  keyArg,
   type ModuleCommand,
   type ModuleCommandSpec,
   type ModuleHost,
+  many,
   type Refusal,
   readValue,
   refusal,
+  text,
   type ValueType,
   writeValue,
 } from '../module.js';
@@ -35,31 +40,45 @@ export const MAX_BYTES = 2 ** 30;
 export const TOO_LARGE = refusal('ERR', 'the value would be larger than sketches.max-size');
 
 const OWN_KEY = key(1, ['RW', 'access', 'update']);
-const KINDS = {
-  reads: { flags: ['readonly'], keys: [key(1, ['RO', 'access'])] },
-  writes: { flags: ['write', 'denyoom'], keys: [OWN_KEY] },
-  removes: { flags: ['write'], keys: [OWN_KEY] },
-  merges: {
-    flags: ['write', 'denyoom', 'movablekeys'],
-    keys: [
-      OWN_KEY,
-      { flags: ['RO', 'access'], begin: { index: 2 }, find: { countAt: 0, first: 1, step: 1 } },
-    ],
-  },
-} as const satisfies Record<string, Partial<ModuleCommandSpec>>;
+const SOURCE_KEYS = {
+  flags: ['RO', 'access'],
+  begin: { index: 2 },
+  find: { countAt: 0, first: 1, step: 1 },
+} as const;
 
-/** Returns a function that declares commands in an ACL category. `speed` is their `@fast` or `@slow` in Redis. */
-export function commandsOf(category: string) {
-  return (
-    name: string,
-    arity: number,
-    kind: keyof typeof KINDS,
-    speed: 'fast' | 'slow',
-    run: (call: Call, host: Host) => void,
-  ): SketchCommand => {
-    const acl = [kind === 'reads' ? 'read' : 'write', speed, category];
-    return command({ name, arity, acl, ...KINDS[kind] }, run, { takesFastPath: kind !== 'merges' });
+type Access = Pick<ModuleCommandSpec, 'flags' | 'keys' | 'acl'>;
+/** A command's ACL category in Redis. No sketch command has the flag `fast`. */
+type Speed = 'fast' | 'slow';
+
+export function reads(category: string, speed: Speed = 'slow'): Access {
+  return { flags: ['readonly'], keys: [key(1, ['RO', 'access'])], acl: ['read', speed, category] };
+}
+
+export function writes(category: string, speed: Speed = 'slow'): Access {
+  return { flags: ['write', 'denyoom'], keys: [OWN_KEY], acl: ['write', speed, category] };
+}
+
+export function merges(category: string): Access {
+  return {
+    ...writes(category),
+    flags: ['write', 'denyoom', 'movablekeys'],
+    keys: [OWN_KEY, SOURCE_KEYS],
   };
+}
+
+export const KEY_AND_ITEMS = [keyArg(), many(text('item'))];
+export const KEY_AND_INCREMENTS = [
+  keyArg(),
+  many(block('data', [text('item'), integer('increment')])),
+];
+export const MERGED_KEYS = [
+  keyArg('destination'),
+  integer('numkeys'),
+  many(keyArg('source', { keySpec: 1 })),
+];
+
+export function sketchCommand(spec: ModuleCommandSpec, run: SketchCommand['run']): SketchCommand {
+  return command(spec, run, { takesFastPath: !spec.flags.includes('movablekeys') });
 }
 
 /** Looks up and creates sketches of one type. The key is argument 1 by default. */

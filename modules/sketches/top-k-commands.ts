@@ -1,6 +1,27 @@
 /** The TOPK.* commands. */
-import { type Call, refusal, wrongArity } from '../module.js';
-import { changed, commandsOf, readInteger, replyEach, replyInfo, SketchKeys } from './family.js';
+import {
+  block,
+  type Call,
+  double,
+  integer,
+  keyArg,
+  optional,
+  refusal,
+  word,
+  wrongArity,
+} from '../module.js';
+import {
+  changed,
+  KEY_AND_INCREMENTS,
+  KEY_AND_ITEMS,
+  readInteger,
+  reads,
+  replyEach,
+  replyInfo,
+  SketchKeys,
+  sketchCommand,
+  writes,
+} from './family.js';
 import { MAX_DEPTH } from './numbers.js';
 import { MAX_K, TOP_K_TYPE, type TopKShape, topKBytes } from './top-k.js';
 
@@ -17,51 +38,117 @@ const KEYS = new SketchKeys(
   failure('key does not exist'),
   failure('key already exists'),
 );
-const command = commandsOf('topk');
 
 export const TOP_K_COMMANDS = [
-  command('TOPK.RESERVE', -3, 'writes', 'fast', (call, host) => {
-    const shape = readShape(call);
-    KEYS.create(call, host, topKBytes(shape), (sketch) => sketch.begin(shape));
-    changed(call, 'topk.reserve');
-    call.reply.ok();
-  }),
+  sketchCommand(
+    {
+      name: 'TOPK.RESERVE',
+      arity: -3,
+      ...writes('topk', 'fast'),
+      args: [
+        keyArg(),
+        integer('k'),
+        optional(block('shape', [integer('width'), integer('depth'), double('decay')])),
+      ],
+      summary: 'Creates a sketch that tracks the k most frequent items.',
+    },
+    (call, host) => {
+      const shape = readShape(call);
+      KEYS.create(call, host, topKBytes(shape), (sketch) => sketch.begin(shape));
+      changed(call, 'topk.reserve');
+      call.reply.ok();
+    },
+  ),
 
-  command('TOPK.ADD', -3, 'writes', 'slow', (call) => add(call, false)),
+  sketchCommand(
+    {
+      name: 'TOPK.ADD',
+      arity: -3,
+      ...writes('topk'),
+      args: KEY_AND_ITEMS,
+      summary: 'Counts items and returns any that they displace from the Top-K list.',
+    },
+    (call) => add(call, false),
+  ),
 
-  command('TOPK.INCRBY', -4, 'writes', 'slow', (call) => {
-    if (call.argc % 2 !== 0) throw wrongArity('topk.incrby');
-    for (let i = 3; i < call.argc; i += 2) readInteger(call, i, BAD_INCREMENT, 0, MAX_INCREMENT);
-    add(call, true);
-  }),
+  sketchCommand(
+    {
+      name: 'TOPK.INCRBY',
+      arity: -4,
+      ...writes('topk'),
+      args: KEY_AND_INCREMENTS,
+      summary: 'Like TOPK.ADD, with an increment for each item.',
+    },
+    (call) => {
+      if (call.argc % 2 !== 0) throw wrongArity('topk.incrby');
+      for (let i = 3; i < call.argc; i += 2) readInteger(call, i, BAD_INCREMENT, 0, MAX_INCREMENT);
+      add(call, true);
+    },
+  ),
 
-  command('TOPK.QUERY', -3, 'reads', 'slow', (call) => {
-    const sketch = KEYS.read(call);
-    replyEach(call, (i) => call.reply.boolean(sketch.has(call.bytes(i))));
-  }),
+  sketchCommand(
+    {
+      name: 'TOPK.QUERY',
+      arity: -3,
+      ...reads('topk'),
+      args: KEY_AND_ITEMS,
+      summary: 'Checks which of the given items are on the Top-K list.',
+    },
+    (call) => {
+      const sketch = KEYS.read(call);
+      replyEach(call, (i) => call.reply.boolean(sketch.has(call.bytes(i))));
+    },
+  ),
 
-  command('TOPK.COUNT', -3, 'reads', 'slow', (call) => {
-    const sketch = KEYS.read(call);
-    replyEach(call, (i) => call.reply.integer(sketch.count(call.bytes(i))));
-  }),
+  sketchCommand(
+    {
+      name: 'TOPK.COUNT',
+      arity: -3,
+      ...reads('topk'),
+      args: KEY_AND_ITEMS,
+      summary: 'Estimates the counts of items in a Top-K sketch.',
+    },
+    (call) => {
+      const sketch = KEYS.read(call);
+      replyEach(call, (i) => call.reply.integer(sketch.count(call.bytes(i))));
+    },
+  ),
 
-  command('TOPK.LIST', -2, 'reads', 'slow', (call) => {
-    const hasCounts = call.argc === 3 && call.is(2, 'withcount');
-    if (call.argc > 2 && !hasCounts) throw failure('WITHCOUNT keyword expected');
-    const sketch = KEYS.read(call);
-    call.reply.array(sketch.listLength * (hasCounts ? 2 : 1));
-    for (const [item, count] of sketch.list()) {
-      call.reply.bulk(item);
-      if (hasCounts) call.reply.integer(count);
-    }
-  }),
+  sketchCommand(
+    {
+      name: 'TOPK.LIST',
+      arity: -2,
+      ...reads('topk'),
+      args: [keyArg(), optional(word('WITHCOUNT'))],
+      summary: 'Lists the most frequent items.',
+    },
+    (call) => {
+      const hasCounts = call.argc === 3 && call.is(2, 'withcount');
+      if (call.argc > 2 && !hasCounts) throw failure('WITHCOUNT keyword expected');
+      const sketch = KEYS.read(call);
+      call.reply.array(sketch.listLength * (hasCounts ? 2 : 1));
+      for (const [item, count] of sketch.list()) {
+        call.reply.bulk(item);
+        if (hasCounts) call.reply.integer(count);
+      }
+    },
+  ),
 
-  command('TOPK.INFO', 2, 'reads', 'fast', (call) => {
-    const { decay, ...integers } = KEYS.read(call).shape;
-    replyInfo(call, integers, 1);
-    call.reply.simple('decay');
-    call.reply.double(decay);
-  }),
+  sketchCommand(
+    {
+      name: 'TOPK.INFO',
+      arity: 2,
+      ...reads('topk', 'fast'),
+      args: [keyArg()],
+      summary: 'Returns the properties of a Top-K sketch.',
+    },
+    (call) => {
+      const { decay, ...integers } = KEYS.read(call).shape;
+      replyInfo(call, integers, 1);
+      call.reply.simple('decay');
+      call.reply.double(decay);
+    },
+  ),
 ];
 
 function readShape(call: Call): TopKShape {

@@ -1,7 +1,7 @@
 /** Checks what a module declares, and turns it into the server's commands and parameters. */
 import type { Call } from '../../datatypes/command/call.js';
 import type { Command } from '../../datatypes/command/command.js';
-import type { ModuleCommand, ModuleParameter } from '../../modules/module.js';
+import type { Emulated, ModuleCommand, ModuleParameter } from '../../modules/module.js';
 import {
   A_FUNCTION,
   AN_ARRAY,
@@ -105,14 +105,17 @@ function checkCommand(action: string, command: AnyCommand, prefix: string): void
 export function commandOf(
   module: AnyModule,
   declared: AnyCommand,
+  emulate: Emulated,
   run: (command: AnyCommand, call: Call) => void,
 ): Command {
   const { extras, subcommands } = declared;
+  const { redisArgs, ...given } = declared.spec;
   const spec: CommandSpec = {
     since: '',
     complexity: '',
     summary: '',
-    ...declared.spec,
+    ...given,
+    ...(emulate === 'redis' && redisArgs && { args: redisArgs }),
     group: 'module',
     flags: [...declared.spec.flags, 'module'],
   };
@@ -128,7 +131,9 @@ export function commandOf(
         throw ownRefusal(thrown) ?? thrown;
       }
     },
-    ...(subcommands && { subcommands: subcommands.map((one) => commandOf(module, one, run)) }),
+    ...(subcommands && {
+      subcommands: subcommands.map((one) => commandOf(module, one, emulate, run)),
+    }),
   };
 }
 

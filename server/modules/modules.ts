@@ -248,7 +248,9 @@ export class Modules implements ModuleTraffic {
       module.commands
         .filter(({ only = host.emulate }) => (only === host.emulate) === areOffered)
         .map((one) => context.emulation.categorized(one))
-        .map((one) => commandOf(module, one, (command, call) => host.run(command, call, own)));
+        .map((one) =>
+          commandOf(module, one, host.emulate, (command, call) => host.run(command, call, own)),
+        );
     this.parts.commands.add(...declared(true));
     this.parts.commands.addReplicationOnly(declared(false));
     this.keyEvents.add(state);

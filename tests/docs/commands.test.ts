@@ -11,7 +11,6 @@ import { BUILT_IN_MODULES, type BuiltInModuleName } from '../../server/modules/n
 import { xnack } from '../../server/redis/commands/stream-claims.js';
 import { STRING_COMMANDS } from '../../server/redis/commands/strings.js';
 import { startServer } from '../helpers/server.js';
-import { DESCRIPTIONS, UNSUPPORTED } from './module-commands.js';
 
 const PAGE = new URL('../../../docs/commands.md', import.meta.url);
 const UPDATE = 'UPDATE_DOCS=1 npm run test:file -- tests/docs/commands.test.ts';
@@ -47,20 +46,23 @@ const MODULE_SECTIONS: Record<BuiltInModuleName, { title: string; guide: string 
 
 const INTRODUCTION = `# Commands
 
-This page lists the core commands and the commands of the built-in modules. For a core command, \`COMMAND DOCS <name>\`
-returns the same syntax, description and complexity. [compatibility.md](compatibility.md) lists the differences from
-Valkey, and [redis.md](redis.md#what-it-adds) lists the options that \`emulate redis\` adds.
+This page lists the core commands and the commands of the built-in modules. \`COMMAND DOCS <name>\` returns the same
+syntax and description. [compatibility.md](compatibility.md) lists the differences from Valkey, and
+[redis.md](redis.md#what-it-adds) lists the options that \`emulate redis\` adds to core commands.
 
-Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \`...\` marks repetition. "Since" is the version
-of Redis or Valkey that introduced the command.
+Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \`...\` marks repetition. \`(x y) ...\`
+repeats a whole group. "Since" is the version of Redis or Valkey that introduced the command.
 
-This page is generated. To change it, edit the command's spec or \`tests/docs/module-commands.ts\`, then run
+This page is generated. To change it, edit the command's spec, then run
 \`${UPDATE}\`.`;
 
 const REDIS_ONLY_NOTE = 'Requires `emulate redis`.';
 const REDIS_ONLY = [...STRING_COMMANDS, xnack].filter(
   ({ spec }) => !COMMANDS.some((core) => core.spec.name === spec.name),
 );
+
+/** A longer group that repeats is written only once. */
+const MAX_REPEATED = 60;
 
 function syntaxOf(argument: ArgumentSpec): string {
   const {
@@ -79,7 +81,10 @@ function syntaxOf(argument: ArgumentSpec): string {
   // The brackets of an optional choice are enough to group it.
   if (type === 'oneof' && (!optional || token !== undefined || multiple)) value = `<${value}>`;
   const once = [token === '' ? '""' : token, value].filter(Boolean).join(' ');
-  const all = multiple ? `${once} [${multipleToken || !value ? once : value} ...]` : once;
+  const again = multipleToken || !value ? once : value;
+  const repeated =
+    again === once && once.length > MAX_REPEATED ? `(${once}) ...` : `${once} [${again} ...]`;
+  const all = multiple ? repeated : once;
   return optional ? `[${all}]` : all;
 }
 
@@ -87,20 +92,22 @@ const code = (text: string) => `\`${text}\``;
 const row = (cells: string[]) =>
   `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 const nameOf = ({ name }: { name: string }) => name.toUpperCase().replace('|', ' ');
-const byName = (one: CommandSpec, other: CommandSpec) => (nameOf(one) < nameOf(other) ? -1 : 1);
+const usageOf = (spec: CommandSpec) =>
+  code([nameOf(spec), ...(spec.args ?? []).map(syntaxOf)].join(' '));
+const byName = (one: { name: string }, other: { name: string }) =>
+  nameOf(one) < nameOf(other) ? -1 : 1;
 const categoriesOf = (spec: CommandSpec) =>
   aclCategories(spec)
     .map((name) => `@${name}`)
     .join(' ');
 
 function rowOf(spec: CommandSpec): string {
-  const syntax = [nameOf(spec), ...(spec.args ?? []).map(syntaxOf)].join(' ');
   const notes = [spec.summary];
   if (spec.internal) notes.push('Internal.');
   if (spec.deprecatedSince)
     notes.push(spec.replacedBy ? `Deprecated: use ${spec.replacedBy}.` : 'Deprecated.');
   if (REDIS_ONLY.some((one) => one.spec === spec)) notes.push(REDIS_ONLY_NOTE);
-  return row([code(syntax), notes.join(' '), spec.complexity, categoriesOf(spec), spec.since]);
+  return row([usageOf(spec), notes.join(' '), spec.complexity, categoriesOf(spec), spec.since]);
 }
 
 /** A container is listed only if it runs by itself, as COMMAND does. */
@@ -111,22 +118,9 @@ const SPECS = [...COMMANDS, ...REDIS_ONLY, sentinel]
   ])
   .sort(byName);
 
-function moduleCommands(name: BuiltInModuleName) {
-  const module = builtInModule(name);
-  return module.commands
-    .flatMap((declared) => declared.subcommands ?? [declared])
-    .map((declared) => {
-      const { spec } = commandOf(module, declared, () => {});
-      const syntax = Object.keys(DESCRIPTIONS).find((one) =>
-        `${one} `.startsWith(`${nameOf(spec)} `),
-      );
-      return { spec, syntax, isRedisOnly: declared.only === 'redis' };
-    })
-    .sort((one, other) => byName(one.spec, other.spec));
-}
-
 function moduleSection(name: BuiltInModuleName): string {
   const { guide, title } = MODULE_SECTIONS[name];
+  const module = builtInModule(name);
   const lines = [
     `## ${title}\n`,
     `These commands require the ${code(name)} module. [Its guide](${guide}) explains the options and replies.\n`,
@@ -134,20 +128,21 @@ function moduleSection(name: BuiltInModuleName): string {
     '|---|---|---|',
   ];
   const unsupported: string[] = [];
-  for (const { isRedisOnly, spec, syntax } of moduleCommands(name)) {
-    const note = isRedisOnly ? ` ${REDIS_ONLY_NOTE}` : '';
-    if (syntax === undefined) unsupported.push(code(nameOf(spec)));
-    else lines.push(row([code(syntax), DESCRIPTIONS[syntax] + note, categoriesOf(spec)]));
+  const commands = module.commands.flatMap((declared) => declared.subcommands ?? [declared]);
+  for (const declared of commands.sort((one, other) => byName(one.spec, other.spec))) {
+    const { spec } = commandOf(module, declared, 'valkey', () => {});
+    if (spec.summary.startsWith('Unsupported:')) {
+      unsupported.push(code(nameOf(spec)));
+      continue;
+    }
+    const note = declared.only === 'redis' ? ` ${REDIS_ONLY_NOTE}` : '';
+    lines.push(row([usageOf(spec), spec.summary + note, categoriesOf(spec)]));
+    if (declared.spec.redisArgs === undefined) continue;
+    const redis = commandOf(module, declared, 'redis', () => {}).spec;
+    lines.push(row([usageOf(redis), 'The syntax under `emulate redis`.', categoriesOf(spec)]));
   }
   if (unsupported.length > 0) lines.push(`\nUnsupported: ${unsupported.join(', ')}.`);
   return lines.join('\n');
-}
-
-/** The number of words in the shortest request that a syntax allows. */
-function requiredWords(syntax: string): number {
-  const shorter = syntax.replace(/ \[[^[\]]*\]| \.\.\./g, '');
-  if (shorter !== syntax) return requiredWords(shorter);
-  return syntax.replace(/<.*?>/g, 'choice').split(' ').length;
 }
 
 function page(): string {
@@ -185,19 +180,6 @@ t.test('the syntax shows options, choices and repetition', async (t) => {
   t.match(page(), '`EXPIRE key seconds [NX \\| XX \\| GT \\| LT]`');
   t.match(page(), '`LINSERT key <BEFORE \\| AFTER> pivot element`');
   t.match(page(), '[GET pattern [GET pattern ...]]');
-});
-
-t.test('each module command has a syntax that fits its arity, or is unsupported', async (t) => {
-  const commands = BUILT_IN_MODULES.flatMap(moduleCommands);
-  t.strictSame(
-    commands.map(({ spec, syntax }) => syntax ?? nameOf(spec)).sort(),
-    [...Object.keys(DESCRIPTIONS), ...UNSUPPORTED].sort(),
-  );
-  for (const { spec, syntax } of commands) {
-    if (syntax === undefined) continue;
-    const words = requiredWords(syntax);
-    t.ok(spec.arity < 0 ? words >= -spec.arity : words === spec.arity, syntax);
-  }
 });
 
 t.test('the page names every command of a server with all modules', async (t) => {

@@ -7,7 +7,12 @@ import {
   EventClass,
   encodedType,
   key,
+  keyArg,
+  many,
+  oneOf,
+  optional,
   refusal,
+  word,
 } from 'valkey-ts/module';
 import { startServer } from '../helpers/library.js';
 import { folder } from '../helpers/replicas.js';
@@ -57,6 +62,31 @@ const notes = defineModule({
 });
 
 const moduleWith = (more: object) => ({ name: 'mine', version: 1, commands: [], ...more });
+
+t.test('COMMAND DOCS has the summary and arguments of a command, if it gives them', async (t) => {
+  const spec = {
+    name: 'MINE.SORT',
+    arity: -2,
+    flags: ['readonly'],
+    keys: [key(1, ['RO', 'access'], -1)],
+    args: [many(keyArg()), optional(oneOf('order', [word('ASC')]))],
+    summary: 'Sorts notes.',
+  };
+  const mine = moduleWith({ commands: [command(spec, () => null)] });
+  const { call } = await startServer(t, { modules: [notes, mine] });
+  const keys = ['name', 'key', 'type', 'key', 'display_text', 'key', 'key_spec_index', 0];
+  const asc = ['name', 'asc', 'type', 'pure-token', 'display_text', 'asc', 'token', 'ASC'];
+  const args = [
+    [...keys, 'flags', ['multiple']],
+    ['name', 'order', 'type', 'oneof', 'flags', ['optional'], 'arguments', [asc]],
+  ];
+  t.strictSame(await call('COMMAND', 'DOCS', 'mine.sort', 'notes.add'), [
+    'MINE.SORT',
+    ['summary', 'Sorts notes.', 'group', 'module', 'module', 'mine', 'arguments', args],
+    'NOTES.ADD',
+    ['group', 'module', 'module', 'notes'],
+  ]);
+});
 
 t.test('commands, a type, settings and INFO', async (t) => {
   const config = { ...DEBUG, 'notes.longest': 1 };

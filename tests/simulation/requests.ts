@@ -67,7 +67,7 @@ export class Requests {
   private readonly random: Random;
   private readonly specs: readonly CommandSpec[];
   private readonly surroundings: Surroundings;
-  /** The share of requests for the modules, whose specs describe no arguments. */
+  /** The share of requests for the modules, which have generators of their own. */
   private readonly moduleShare: number;
   private spec: CommandSpec;
 

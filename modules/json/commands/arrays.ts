@@ -1,6 +1,6 @@
 /** The commands for arrays. */
 import { HeapBytes } from '../../../datatypes/heap.js';
-import type { Call } from '../../module.js';
+import { block, type Call, integer, keyArg, many, optional, text } from '../../module.js';
 import type { Place } from '../path/place.js';
 import { isArray, type Node } from '../tree/nodes.js';
 import { shortened } from '../tree/numbers.js';
@@ -14,6 +14,7 @@ import { lengthCommand } from './get.js';
 import {
   type JsonSession,
   jsonCommand,
+  KEY_AND_PATH,
   reads,
   replyIntegers,
   replyWritten,
@@ -24,19 +25,35 @@ import {
 
 const ARRAYS: Wanted = { fits: isArray, otherwise: NOT_AN_ARRAY };
 
-const arrlen = lengthCommand('JSON.ARRLEN', ARRAYS, (node, { blocks }) => blocks.countOf(node));
+const arrlen = lengthCommand(
+  { name: 'JSON.ARRLEN', summary: 'Counts the elements of the matching arrays.' },
+  ARRAYS,
+  (node, { blocks }) => blocks.countOf(node),
+);
 
 function readIndex(call: Call, i: number, otherwise: number): number {
   return i < call.argc ? call.int(i, VALUE_NOT_INTEGER) : otherwise;
 }
 
 const arrappend = jsonCommand(
-  writes('JSON.ARRAPPEND', -4, ['insert'], ['denyoom', 'fast']),
+  {
+    name: 'JSON.ARRAPPEND',
+    arity: -4,
+    ...writes(['insert'], ['denyoom', 'fast']),
+    args: [...KEY_AND_PATH, many(text('json'))],
+    summary: 'Appends values to the matching arrays.',
+  },
   (call, session) => insert(call, session, 3, 'json.arrappend', (count) => count),
 );
 
 const arrinsert = jsonCommand(
-  writes('JSON.ARRINSERT', -5, ['insert'], ['denyoom', 'fast']),
+  {
+    name: 'JSON.ARRINSERT',
+    arity: -5,
+    ...writes(['insert'], ['denyoom', 'fast']),
+    args: [...KEY_AND_PATH, integer('index'), many(text('json'))],
+    summary: 'Inserts values before an index in the matching arrays.',
+  },
   (call, session) => {
     const given = readIndex(call, 3, 0);
     insert(call, session, 4, 'json.arrinsert', (count) => {
@@ -76,7 +93,13 @@ function insert(
 }
 
 const arrpop = jsonCommand(
-  writes('JSON.ARRPOP', -2, ['access', 'delete']),
+  {
+    name: 'JSON.ARRPOP',
+    arity: -2,
+    ...writes(['access', 'delete']),
+    args: [keyArg(), optional(block('element', [text('path'), optional(integer('index'))]))],
+    summary: 'Pops an element, by default the last, from the matching arrays.',
+  },
   (call, session) => {
     const { reply } = call;
     const { editor, writer } = session;
@@ -104,24 +127,43 @@ const arrpop = jsonCommand(
   4,
 );
 
-const arrtrim = jsonCommand(writes('JSON.ARRTRIM', 5, ['delete']), (call, session) => {
-  const [first, last] = [readIndex(call, 3, 0), readIndex(call, 4, 0)];
-  const root = session.existing(call);
-  const path = session.path(call, 2);
-  const { places } = session.selectWanted(root, path, ARRAYS);
-  const lengths = resultsOf(places, ARRAYS, (array) => {
-    const count = session.blocks.countOf(array);
-    const [start, end] = session.dialect.trimRange(first, last, count);
-    if (start > 0) session.editor.splice(array, 0, start);
-    if (end < count) session.editor.splice(array, end, count - end);
-    return end - start;
-  });
-  session.commit(call, 'json.arrtrim');
-  replyWritten(call, session, path, lengths);
-});
+const arrtrim = jsonCommand(
+  {
+    name: 'JSON.ARRTRIM',
+    arity: 5,
+    ...writes(['delete']),
+    args: [...KEY_AND_PATH, integer('start'), integer('end')],
+    summary: 'Trims the matching arrays to an index range.',
+  },
+  (call, session) => {
+    const [first, last] = [readIndex(call, 3, 0), readIndex(call, 4, 0)];
+    const root = session.existing(call);
+    const path = session.path(call, 2);
+    const { places } = session.selectWanted(root, path, ARRAYS);
+    const lengths = resultsOf(places, ARRAYS, (array) => {
+      const count = session.blocks.countOf(array);
+      const [start, end] = session.dialect.trimRange(first, last, count);
+      if (start > 0) session.editor.splice(array, 0, start);
+      if (end < count) session.editor.splice(array, end, count - end);
+      return end - start;
+    });
+    session.commit(call, 'json.arrtrim');
+    replyWritten(call, session, path, lengths);
+  },
+);
 
 const arrindex = jsonCommand(
-  reads('JSON.ARRINDEX', -4),
+  {
+    name: 'JSON.ARRINDEX',
+    arity: -4,
+    ...reads(),
+    args: [
+      ...KEY_AND_PATH,
+      text('json'),
+      optional(block('range', [integer('start'), optional(integer('end'))])),
+    ],
+    summary: 'Finds the first index of a value in the matching arrays.',
+  },
   (call, session) => {
     const { blocks, dialect } = session;
     const [first, stop] = [readIndex(call, 4, 0), readIndex(call, 5, 0)];

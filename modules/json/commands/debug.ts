@@ -2,15 +2,29 @@
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
-import type { KeyFlag } from '../../../protocol/spec.js';
-import { type Call, container, type Database, key, refusal } from '../../module.js';
+import {
+  type Call,
+  container,
+  type Database,
+  integer,
+  key,
+  keyArg,
+  type ModuleCommandSpec,
+  refusal,
+} from '../../module.js';
 import type { PathFacts } from '../path/matches.js';
 import { DOCUMENT_BYTES, modelSize, VALUE_BYTES } from '../tree/memory.js';
 import { isContainer, isObject, type Node } from '../tree/nodes.js';
 import { isLackOfMemory } from '../tree/refusals.js';
 import { stringOf } from '../tree/strings.js';
 import { replyEach, writeMatches } from './get.js';
-import { type JsonCommand, type JsonSession, jsonCommand } from './session.js';
+import {
+  type JsonCommand,
+  type JsonSession,
+  jsonCommand,
+  KEY_AND_OPTIONAL_PATH,
+  KEY_AND_PATH,
+} from './session.js';
 
 const UNKNOWN_KEY = refusal('Unknown', 'key');
 const INVALID_SHARED_PATH = refusal('Invalid', 'Path');
@@ -30,16 +44,19 @@ const HELP = [
   'JSON.DEBUG TEST-SHARED-API <key> <path> - what other modules get for a path.',
 ];
 
+type Description = Pick<ModuleCommandSpec, 'name' | 'summary'>;
+
+const READS_KEY = [key(2, ['RO', 'access'])];
+/** As in valkey-json, although these subcommands change nothing. */
+const CHANGES_KEY = [key(2, ['RW', 'access', 'update'])];
+
 function subcommand(
-  name: string,
-  arity: number,
-  keyFlags: readonly KeyFlag[] | null,
+  spec: Omit<ModuleCommandSpec, 'flags'>,
   run: (call: Call, session: JsonSession) => void,
   maxArgc?: number,
 ): JsonCommand {
-  const keys = keyFlags === null ? {} : { keys: [key(2, keyFlags)] };
   return jsonCommand(
-    { name: `JSON.DEBUG|${name}`, arity, flags: [], acl: [], ...keys },
+    { ...spec, name: `JSON.DEBUG|${spec.name}`, flags: [], acl: [] },
     run,
     maxArgc,
   );
@@ -47,7 +64,7 @@ function subcommand(
 
 /** A subcommand that replies with a figure for each match. */
 function figures(
-  name: string,
+  spec: Description,
   figureOf: (session: JsonSession, node: Node, path: PathFacts) => number,
 ) {
   const run = (call: Call, session: JsonSession) => {
@@ -57,7 +74,7 @@ function figures(
     const { matches } = session.lookUp(root, path);
     replyEach(call, path, matches, (node) => call.reply.integer(figureOf(session, node, path)));
   };
-  return subcommand(name, -3, ['RO', 'access'], run, 4);
+  return subcommand({ ...spec, arity: -3, keys: READS_KEY, args: KEY_AND_OPTIONAL_PATH }, run, 4);
 }
 
 function documentSize({ blocks }: JsonSession, root: Node): number {
@@ -106,8 +123,11 @@ function visitDocuments(
 }
 
 /** A subcommand that replies with the highest figure of any document, and the key of that one. */
-function record(name: string, figureOf: (session: JsonSession, root: Node) => number): JsonCommand {
-  return subcommand(name, 2, null, (call, session) => {
+function record(
+  spec: Description,
+  figureOf: (session: JsonSession, root: Node) => number,
+): JsonCommand {
+  return subcommand({ ...spec, arity: 2 }, (call, session) => {
     let best = { figure: 0, name: '' };
     visitDocuments(call, session, call.db, (root, bytes) => {
       const figure = figureOf(session, root);
@@ -149,31 +169,87 @@ function getForModules(call: Call, session: JsonSession): void {
   session.replyText(call);
 }
 
-const CHANGES = ['RW', 'access', 'update'] as const;
-
 export const DEBUG_COMMAND: JsonCommand = container(
-  { name: 'JSON.DEBUG', arity: -2, flags: ['readonly', 'movablekeys'] },
+  {
+    name: 'JSON.DEBUG',
+    arity: -2,
+    flags: ['readonly', 'movablekeys'],
+    summary: 'Inspects documents.',
+  },
   [
-    subcommand('KEYTABLE-CHECK', 2, null, countNames),
-    figures('MEMORY', (session, node, { isRoot }) =>
-      isRoot ? documentSize(session, node) : VALUE_BYTES + modelSize(session.blocks, node),
+    subcommand(
+      {
+        name: 'KEYTABLE-CHECK',
+        arity: 2,
+        summary: 'Counts the object members and distinct member names in all documents.',
+      },
+      countNames,
     ),
-    subcommand('DEPTH', 3, ['RO', 'access'], (call, session) => {
-      const root = session.read(call, 2);
-      if (root === null) call.reply.nil();
-      else call.reply.integer(depthOf(session, root));
-    }),
-    figures('FIELDS', fieldCount),
-    subcommand('HELP', 2, null, ({ reply }) => {
-      reply.array(HELP.length);
-      for (const line of HELP) reply.simple(line);
-    }),
-    record('MAX-DEPTH-KEY', depthOf),
-    record('MAX-SIZE-KEY', documentSize),
-    subcommand('KEYTABLE-CORRUPT', 3, CHANGES, () => {
-      throw NO_KEY_TABLE;
-    }),
-    subcommand('KEYTABLE-DISTRIBUTION', 3, null, ({ reply }) => reply.emptyArray()),
-    subcommand('TEST-SHARED-API', -2, CHANGES, getForModules),
+    figures(
+      { name: 'MEMORY', summary: 'Returns how many bytes valkey-json would need for each match.' },
+      (session, node, { isRoot }) =>
+        isRoot ? documentSize(session, node) : VALUE_BYTES + modelSize(session.blocks, node),
+    ),
+    subcommand(
+      {
+        name: 'DEPTH',
+        arity: 3,
+        keys: READS_KEY,
+        args: [keyArg()],
+        summary: "Returns a document's nesting depth.",
+      },
+      (call, session) => {
+        const root = session.read(call, 2);
+        if (root === null) call.reply.nil();
+        else call.reply.integer(depthOf(session, root));
+      },
+    ),
+    figures({ name: 'FIELDS', summary: 'Counts the values nested in each match.' }, fieldCount),
+    subcommand(
+      { name: 'HELP', arity: 2, summary: 'Lists the subcommands of JSON.DEBUG.' },
+      ({ reply }) => {
+        reply.array(HELP.length);
+        for (const line of HELP) reply.simple(line);
+      },
+    ),
+    record(
+      { name: 'MAX-DEPTH-KEY', summary: 'Scans the database for the most deeply nested document.' },
+      depthOf,
+    ),
+    record(
+      { name: 'MAX-SIZE-KEY', summary: 'Scans the database for the largest document.' },
+      documentSize,
+    ),
+    subcommand(
+      {
+        name: 'KEYTABLE-CORRUPT',
+        arity: 3,
+        keys: CHANGES_KEY,
+        args: [keyArg('name')],
+        summary: 'Unsupported: there is no shared table of member names.',
+      },
+      () => {
+        throw NO_KEY_TABLE;
+      },
+    ),
+    subcommand(
+      {
+        name: 'KEYTABLE-DISTRIBUTION',
+        arity: 3,
+        args: [integer('count')],
+        summary: 'Returns an empty array, because there is no shared table of member names.',
+      },
+      ({ reply }) => reply.emptyArray(),
+    ),
+    subcommand(
+      {
+        name: 'TEST-SHARED-API',
+        arity: -2,
+        keys: CHANGES_KEY,
+        args: KEY_AND_PATH,
+        summary: 'Returns the JSON text that other modules receive for a path.',
+      },
+      getForModules,
+    ),
   ],
 );

@@ -1,7 +1,17 @@
 /** The commands that read values of any kind: JSON.GET, MGET, TYPE, RESP, and those for objects. */
 import { HeapBytes } from '../../../datatypes/heap.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
-import { type Call, key, type ReplyWriter } from '../../module.js';
+import {
+  type Call,
+  key,
+  keyArg,
+  type ModuleCommandSpec,
+  many,
+  optional,
+  type ReplyWriter,
+  text,
+  word,
+} from '../../module.js';
 import type { PathFacts } from '../path/matches.js';
 import { isContainer, isObject, kindOf, type Node } from '../tree/nodes.js';
 import { formatShortDouble, numberOf } from '../tree/numbers.js';
@@ -13,6 +23,7 @@ import {
   type JsonCommand,
   type JsonSession,
   jsonCommand,
+  KEY_AND_OPTIONAL_PATH,
   reads,
   replyIntegers,
   resultsOf,
@@ -23,23 +34,37 @@ export const OBJECTS: Wanted = { fits: isObject, otherwise: NOT_AN_OBJECT };
 const DOLLAR = 0x24;
 const LAYOUT_OPTIONS = ['indent', 'newline', 'space'] as const;
 
-const get = jsonCommand(reads('JSON.GET', -2), (call, session) => {
-  const pathsAt = readGetOptions(call, session);
-  const root = session.read(call);
-  if (root === null) {
-    for (const i of pathsAt) session.validPath(call, i);
-    return call.reply.nil();
-  }
-  const path = pathsAt.length > 1 ? null : session.path(call, pathsAt[0] ?? call.argc);
-  if (path?.isPlain && session.writer.layout === null) writeOne(session, root, path);
-  else {
-    session.compose((out) => {
-      if (path === null) writePaths(call, session, out, root, pathsAt);
-      else writeMatches(session, out, root, path);
-    });
-  }
-  session.replyText(call);
-});
+const get = jsonCommand(
+  {
+    name: 'JSON.GET',
+    arity: -2,
+    ...reads(),
+    args: [
+      keyArg(),
+      ...LAYOUT_OPTIONS.map((name) => text(name, { token: name.toUpperCase(), optional: true })),
+      optional(word('NOESCAPE')),
+      optional(many(text('path'))),
+    ],
+    summary: 'Returns the matching values as JSON text.',
+  },
+  (call, session) => {
+    const pathsAt = readGetOptions(call, session);
+    const root = session.read(call);
+    if (root === null) {
+      for (const i of pathsAt) session.validPath(call, i);
+      return call.reply.nil();
+    }
+    const path = pathsAt.length > 1 ? null : session.path(call, pathsAt[0] ?? call.argc);
+    if (path?.isPlain && session.writer.layout === null) writeOne(session, root, path);
+    else {
+      session.compose((out) => {
+        if (path === null) writePaths(call, session, out, root, pathsAt);
+        else writeMatches(session, out, root, path);
+      });
+    }
+    session.replyText(call);
+  },
+);
 
 /** Sets the writer's layout. Returns the indexes of the arguments that are paths. */
 function readGetOptions(call: Call, { writer }: JsonSession): number[] {
@@ -121,7 +146,14 @@ export function unlessPathMisses<T>(path: PathFacts, work: () => T): T | null {
 }
 
 const mget = jsonCommand(
-  { ...reads('JSON.MGET', -3), keys: [key(1, ['RO', 'access'], -2)] },
+  {
+    name: 'JSON.MGET',
+    arity: -3,
+    flags: ['readonly', 'fast'],
+    keys: [key(1, ['RO', 'access'], -2)],
+    args: [many(keyArg()), text('path')],
+    summary: 'Reads the same path from several documents.',
+  },
   (call, session) => {
     const { reply } = call;
     const { writer } = session;
@@ -164,7 +196,13 @@ export function replyEach(
 }
 
 const type = jsonCommand(
-  reads('JSON.TYPE', -2),
+  {
+    name: 'JSON.TYPE',
+    arity: -2,
+    ...reads(),
+    args: KEY_AND_OPTIONAL_PATH,
+    summary: 'Returns the JSON types of the matching values.',
+  },
   (call, session) => {
     const root = session.read(call);
     if (root === null) return session.replyMissing(call, 2);
@@ -177,7 +215,13 @@ const type = jsonCommand(
 );
 
 const resp = jsonCommand(
-  reads('JSON.RESP', -2),
+  {
+    name: 'JSON.RESP',
+    arity: -2,
+    ...reads(),
+    args: KEY_AND_OPTIONAL_PATH,
+    summary: 'Returns the matching values as nested RESP replies.',
+  },
   (call, session) => {
     const root = session.read(call);
     if (root === null) return session.replyMissing(call, 2);
@@ -214,7 +258,7 @@ function replyScalar(reply: ReplyWriter, node: Node): void {
 
 /** A command that replies with a length for each match of the wanted kind. */
 export function lengthCommand(
-  name: string,
+  spec: Pick<ModuleCommandSpec, 'name' | 'summary'>,
   wanted: Wanted,
   lengthOf: (node: Node, session: JsonSession) => number,
 ): JsonCommand {
@@ -229,13 +273,23 @@ export function lengthCommand(
       resultsOf(matches, wanted, (node) => lengthOf(node, session)),
     );
   };
-  return jsonCommand(reads(name, -2, []), run, 3);
+  return jsonCommand({ ...spec, arity: -2, ...reads([]), args: KEY_AND_OPTIONAL_PATH }, run, 3);
 }
 
-const objlen = lengthCommand('JSON.OBJLEN', OBJECTS, (node, { blocks }) => blocks.countOf(node));
+const objlen = lengthCommand(
+  { name: 'JSON.OBJLEN', summary: 'Counts the members of the matching objects.' },
+  OBJECTS,
+  (node, { blocks }) => blocks.countOf(node),
+);
 
 const objkeys = jsonCommand(
-  reads('JSON.OBJKEYS', -2),
+  {
+    name: 'JSON.OBJKEYS',
+    arity: -2,
+    ...reads(),
+    args: KEY_AND_OPTIONAL_PATH,
+    summary: 'Lists the member names of the matching objects.',
+  },
   (call, session) => {
     const { reply } = call;
     const root = session.read(call);

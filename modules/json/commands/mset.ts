@@ -4,18 +4,25 @@
  */
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
-import { type Call, key } from '../../module.js';
+import { block, type Call, key, many, text } from '../../module.js';
 import type { PathMatches } from '../path/matches.js';
 import type { Place } from '../path/place.js';
 import { JsonDocument } from '../tree/document.js';
 import type { Node } from '../tree/nodes.js';
 import { COMMAND_SYNTAX, isLackOfMemory, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { stringOf } from '../tree/strings.js';
-import { type JsonSession, jsonCommand, writes } from './session.js';
+import { type JsonSession, jsonCommand, KEY_AND_PATH } from './session.js';
 import { checkedValue, planSet } from './set.js';
 
 export const mset = jsonCommand(
-  { ...writes('JSON.MSET', -4, [], ['denyoom']), keys: [key(1, ['RW', 'update'], -3, 3)] },
+  {
+    name: 'JSON.MSET',
+    arity: -4,
+    flags: ['write', 'denyoom'],
+    keys: [key(1, ['RW', 'update'], -3, 3)],
+    args: [many(block('data', [...KEY_AND_PATH, text('json')]))],
+    summary: 'Applies several JSON.SET updates atomically.',
+  },
   (call, session) => {
     if (call.argc % 3 !== 1) throw wrongArity('JSON.MSET');
     const drafts = new Map<string, Draft>();

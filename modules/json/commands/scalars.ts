@@ -4,7 +4,7 @@ import { formatSeventeen } from '../../../protocol/bytes/doubles.js';
 import type { Count } from '../../../protocol/bytes/int64.js';
 import { concatParts } from '../../../protocol/bytes/native-copy.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
-import type { Call } from '../../module.js';
+import { type Call, double, type ModuleCommandSpec, text } from '../../module.js';
 import type { Place } from '../path/place.js';
 import {
   isContainer,
@@ -40,6 +40,8 @@ import { lengthCommand } from './get.js';
 import {
   type JsonSession,
   jsonCommand,
+  KEY_AND_OPTIONAL_PATH,
+  KEY_AND_PATH,
   replyIntegers,
   resultsOf,
   type Wanted,
@@ -109,27 +111,34 @@ function refuse(): never {
   throw COMMAND_SYNTAX;
 }
 
-function arithmeticCommand(name: string, operation: Operation) {
-  const event = name.toLowerCase();
-  return jsonCommand(writes(name, 4, ['access', 'update']), (call, session) => {
-    const operand = readOperand(call, session);
-    const root = session.existing(call);
-    const path = session.path(call, 2);
-    const { places } = session.selectWanted(root, path, NUMBERS);
-    const texts = resultsOf(places, NUMBERS, (place) => {
-      const result = resultFor(call, session, place, (isInteger) =>
-        operation(place, isInteger, operand),
-      );
-      session.editor.replace(place, result);
-      // The reply is a double even for an integer. It shows the sign of a zero product, which is not stored.
-      const shown = operation === multiply ? productOf(place, operand) : Number(numberOf(result));
-      return formatSeventeen(shown);
-    });
-    call.heap.reserve(TEXT_BYTES * texts.length);
-    session.commit(call, event);
-    if (path.isJsonPath) call.reply.latin1(`[${texts.map(String).join(',')}]`);
-    else call.reply.latin1(texts.findLast((text) => text !== null) as string);
-  });
+function arithmeticCommand(
+  spec: Pick<ModuleCommandSpec, 'name' | 'summary'>,
+  operation: Operation,
+) {
+  const args = [...KEY_AND_PATH, double('number')];
+  const event = spec.name.toLowerCase();
+  return jsonCommand(
+    { ...spec, arity: 4, ...writes(['access', 'update']), args },
+    (call, session) => {
+      const operand = readOperand(call, session);
+      const root = session.existing(call);
+      const path = session.path(call, 2);
+      const { places } = session.selectWanted(root, path, NUMBERS);
+      const texts = resultsOf(places, NUMBERS, (place) => {
+        const result = resultFor(call, session, place, (isInteger) =>
+          operation(place, isInteger, operand),
+        );
+        session.editor.replace(place, result);
+        // The reply is a double even for an integer. It shows the sign of a zero product, which is not stored.
+        const shown = operation === multiply ? productOf(place, operand) : Number(numberOf(result));
+        return formatSeventeen(shown);
+      });
+      call.heap.reserve(TEXT_BYTES * texts.length);
+      session.commit(call, event);
+      if (path.isJsonPath) call.reply.latin1(`[${texts.map(String).join(',')}]`);
+      else call.reply.latin1(texts.findLast((text) => text !== null) as string);
+    },
+  );
 }
 
 function productOf(one: Node, other: Node): number {
@@ -146,10 +155,20 @@ export function readOperand(call: Call, session: JsonSession): Node {
   throw VALUE_NOT_NUMBER;
 }
 
-const strlen = lengthCommand('JSON.STRLEN', STRINGS, (node) => contentsOf(node).length);
+const strlen = lengthCommand(
+  { name: 'JSON.STRLEN', summary: 'Returns the lengths of the matching strings.' },
+  STRINGS,
+  (node) => contentsOf(node).length,
+);
 
 const strappend = jsonCommand(
-  writes('JSON.STRAPPEND', -3, ['insert'], ['denyoom', 'fast']),
+  {
+    name: 'JSON.STRAPPEND',
+    arity: -3,
+    ...writes(['insert'], ['denyoom', 'fast']),
+    args: [...KEY_AND_OPTIONAL_PATH, text('json-string')],
+    summary: 'Appends to the matching strings.',
+  },
   (call, session) => {
     const root = session.existing(call);
     const path = session.path(call, call.argc === 4 ? 2 : call.argc);
@@ -170,7 +189,13 @@ const strappend = jsonCommand(
 );
 
 const toggle = jsonCommand(
-  writes('JSON.TOGGLE', -2, ['access', 'update'], ['denyoom', 'fast']),
+  {
+    name: 'JSON.TOGGLE',
+    arity: -2,
+    ...writes(['access', 'update'], ['denyoom', 'fast']),
+    args: KEY_AND_OPTIONAL_PATH,
+    summary: 'Negates the matching booleans.',
+  },
   (call, session) => {
     const root = session.existing(call);
     const path = session.path(call, 2);
@@ -187,7 +212,13 @@ const toggle = jsonCommand(
 );
 
 const clear = jsonCommand(
-  writes('JSON.CLEAR', -2, ['delete']),
+  {
+    name: 'JSON.CLEAR',
+    arity: -2,
+    ...writes(['delete']),
+    args: KEY_AND_OPTIONAL_PATH,
+    summary: 'Resets the matching values to empty, 0 or false.',
+  },
   (call, session) => {
     const root = session.existing(call);
     const { places } = session.select(root, session.path(call, 2), 'read');
@@ -218,10 +249,19 @@ function emptyScalar(call: Call, session: JsonSession, place: Place): Node {
 }
 
 export const SCALAR_COMMANDS = [
-  arithmeticCommand('JSON.NUMINCRBY', add),
-  arithmeticCommand('JSON.NUMMULTBY', multiply),
+  arithmeticCommand({ name: 'JSON.NUMINCRBY', summary: 'Increments the matching numbers.' }, add),
+  arithmeticCommand(
+    { name: 'JSON.NUMMULTBY', summary: 'Multiplies the matching numbers.' },
+    multiply,
+  ),
   // Only Redis has this command, so its dialect implements it.
-  { ...arithmeticCommand('JSON.NUMPOWBY', refuse), only: 'redis' as const },
+  {
+    ...arithmeticCommand(
+      { name: 'JSON.NUMPOWBY', summary: 'Raises the matching numbers to a power.' },
+      refuse,
+    ),
+    only: 'redis' as const,
+  },
   strlen,
   strappend,
   toggle,

@@ -8,11 +8,14 @@ import {
   type Call,
   command,
   key,
+  keyArg,
   type ModuleCommand,
   type ModuleCommandSpec,
   type ModuleHost,
   type ModuleState,
+  optional,
   type Ref,
+  text,
 } from '../../module.js';
 import { typeCode } from '../../values.js';
 import type { Editor } from '../editor.js';
@@ -425,17 +428,17 @@ export function jsonCommand(
   return command(spec, checkedRun, { takesFastPath: true });
 }
 
-/** The spec of a command that reads the key in argument 1. */
-export function reads(name: string, arity: number, keyFlags: readonly KeyFlag[] = ['access']) {
-  return { name, arity, flags: ['readonly', 'fast'], keys: [key(1, ['RO', ...keyFlags])] } as const;
+type Access = Pick<ModuleCommandSpec, 'flags' | 'keys'>;
+
+/** The flags and key spec of a command that reads the key in argument 1. */
+export function reads(keyFlags: readonly KeyFlag[] = ['access']): Access {
+  return { flags: ['readonly', 'fast'], keys: [key(1, ['RO', ...keyFlags])] };
 }
 
-/** The spec of a command that changes the key in argument 1. */
-export function writes(
-  name: string,
-  arity: number,
-  keyFlags: readonly KeyFlag[],
-  flags: ModuleCommandSpec['flags'] = ['fast'],
-): ModuleCommandSpec {
-  return { name, arity, flags: ['write', ...flags], keys: [key(1, ['RW', ...keyFlags])] };
+/** The flags and key spec of a command that changes the key in argument 1. */
+export function writes(keyFlags: readonly KeyFlag[], flags: Access['flags'] = ['fast']): Access {
+  return { flags: ['write', ...flags], keys: [key(1, ['RW', ...keyFlags])] };
 }
+
+export const KEY_AND_PATH = [keyArg(), text('path')];
+export const KEY_AND_OPTIONAL_PATH = [keyArg(), optional(text('path'))];

@@ -1,32 +1,47 @@
 /** The commands that set and delete values of any kind: JSON.SET, MERGE, DEL and FORGET. */
 import { wrongArity } from '../../../protocol/refusals/common.js';
-import type { Call } from '../../module.js';
+import { type Call, oneOf, optional, text, word } from '../../module.js';
 import type { PathMatches } from '../path/matches.js';
 import { PLACE_BYTES, Place } from '../path/place.js';
 import { initialCapacity } from '../tree/memory.js';
 import { isObject, kindOf, type Node } from '../tree/nodes.js';
 import { COMMAND_SYNTAX, NEW_KEY_NOT_ROOT } from '../tree/refusals.js';
 import { unlessPathMisses } from './get.js';
-import { type JsonSession, jsonCommand, writes } from './session.js';
+import {
+  type JsonSession,
+  jsonCommand,
+  KEY_AND_OPTIONAL_PATH,
+  KEY_AND_PATH,
+  writes,
+} from './session.js';
 
-const set = jsonCommand(writes('JSON.SET', -4, ['update'], ['denyoom']), (call, session) => {
-  if (call.argc > 5) throw wrongArity('JSON.SET');
-  const condition = call.argc === 4 ? null : readCondition(call);
-  const root = session.write(call);
-  const path = session.path(call, 2);
-  if (path.isRoot) {
-    if (condition === (root === null ? 'xx' : 'nx')) return call.reply.nil();
-    session.store(call, 'json.set', checkedValue(call, session, 3));
-    return call.reply.ok();
-  }
-  if (root === null) throw NEW_KEY_NOT_ROOT;
-  const selection = session.select(root, path, 'set');
-  const obstacles = condition === 'nx' ? selection.matches : selection.vacancies;
-  if (condition !== null && obstacles.length > 0) return call.reply.nil();
-  planSet(session, selection, checkedValue(call, session, 3, root, selection));
-  session.commit(call, 'json.set');
-  call.reply.ok();
-});
+const set = jsonCommand(
+  {
+    name: 'JSON.SET',
+    arity: -4,
+    ...writes(['update'], ['denyoom']),
+    args: [...KEY_AND_PATH, text('json'), optional(oneOf('condition', [word('NX'), word('XX')]))],
+    summary: 'Stores a document, or sets values inside one.',
+  },
+  (call, session) => {
+    if (call.argc > 5) throw wrongArity('JSON.SET');
+    const condition = call.argc === 4 ? null : readCondition(call);
+    const root = session.write(call);
+    const path = session.path(call, 2);
+    if (path.isRoot) {
+      if (condition === (root === null ? 'xx' : 'nx')) return call.reply.nil();
+      session.store(call, 'json.set', checkedValue(call, session, 3));
+      return call.reply.ok();
+    }
+    if (root === null) throw NEW_KEY_NOT_ROOT;
+    const selection = session.select(root, path, 'set');
+    const obstacles = condition === 'nx' ? selection.matches : selection.vacancies;
+    if (condition !== null && obstacles.length > 0) return call.reply.nil();
+    planSet(session, selection, checkedValue(call, session, 3, root, selection));
+    session.commit(call, 'json.set');
+    call.reply.ok();
+  },
+);
 
 function readCondition(call: Call): 'nx' | 'xx' {
   if (call.is(4, 'nx')) return 'nx';
@@ -60,25 +75,34 @@ function addMembers({ editor }: JsonSession, selection: PathMatches, value: Node
 }
 
 /** Not in valkey-json. The path is as for JSON.SET, and the patch as in RFC 7396. */
-const merge = jsonCommand(writes('JSON.MERGE', 4, ['update'], ['denyoom']), (call, session) => {
-  const root = session.write(call);
-  const path = session.path(call, 2);
-  if (root === null) {
-    if (!path.isRoot) throw NEW_KEY_NOT_ROOT;
-    const value = withoutNulls(session, session.value(call, 3));
-    session.checkRoom(call, null, [value]);
-    session.store(call, 'json.merge', value);
-    return call.reply.ok();
-  }
-  const selection = session.select(root, path, 'set');
-  const patch = checkedValue(call, session, 3, root, selection);
-  for (const place of outermost(call, selection.matches)) mergeInto(session, place, patch);
-  if (kindOf(patch) !== 'null' && selection.vacancies.length > 0) {
-    addMembers(session, selection, withoutNulls(session, patch));
-  }
-  session.commit(call, 'json.merge');
-  call.reply.ok();
-});
+const merge = jsonCommand(
+  {
+    name: 'JSON.MERGE',
+    arity: 4,
+    ...writes(['update'], ['denyoom']),
+    args: [...KEY_AND_PATH, text('json')],
+    summary: 'Applies an RFC 7396 merge patch to the matching values.',
+  },
+  (call, session) => {
+    const root = session.write(call);
+    const path = session.path(call, 2);
+    if (root === null) {
+      if (!path.isRoot) throw NEW_KEY_NOT_ROOT;
+      const value = withoutNulls(session, session.value(call, 3));
+      session.checkRoom(call, null, [value]);
+      session.store(call, 'json.merge', value);
+      return call.reply.ok();
+    }
+    const selection = session.select(root, path, 'set');
+    const patch = checkedValue(call, session, 3, root, selection);
+    for (const place of outermost(call, selection.matches)) mergeInto(session, place, patch);
+    if (kindOf(patch) !== 'null' && selection.vacancies.length > 0) {
+      addMembers(session, selection, withoutNulls(session, patch));
+    }
+    session.commit(call, 'json.merge');
+    call.reply.ok();
+  },
+);
 
 /** The matches that are not below another one. */
 export function outermost({ heap }: Call, matches: Place[]): Place[] {
@@ -149,6 +173,26 @@ function deleteValues(call: Call, session: JsonSession): void {
 export const SET_COMMANDS = [
   set,
   merge,
-  jsonCommand(writes('JSON.DEL', -2, ['delete']), deleteValues, 3),
-  jsonCommand(writes('JSON.FORGET', -2, ['delete']), deleteValues, 3),
+  jsonCommand(
+    {
+      name: 'JSON.DEL',
+      arity: -2,
+      ...writes(['delete']),
+      args: KEY_AND_OPTIONAL_PATH,
+      summary: 'Deletes the matching values, or the whole document.',
+    },
+    deleteValues,
+    3,
+  ),
+  jsonCommand(
+    {
+      name: 'JSON.FORGET',
+      arity: -2,
+      ...writes(['delete']),
+      args: KEY_AND_OPTIONAL_PATH,
+      summary: 'The same as JSON.DEL.',
+    },
+    deleteValues,
+    3,
+  ),
 ];

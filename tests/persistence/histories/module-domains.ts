@@ -280,6 +280,20 @@ const series = inBothModes(
 
 const AGGREGATORS =
   '{avg,sum,min,max,range,count,countnan,countall,std.p,std.s,var.p,var.s,first,last,twa}';
+const POLICIES = '{BLOCK,FIRST,LAST,MIN,MAX,SUM}';
+
+const seriesChoices: Domain = {
+  name: 'module: duplicate policies, encodings and aggregators of time series',
+  modules: ['timeseries'],
+  starts: ['', 'TS.CREATE k; TS.CREATE j'],
+  writes: expand(
+    `{TS.CREATE k,TS.ALTER k,TS.ADD k 1 1,TS.INCRBY k 1,TS.DECRBY k 1} {DUPLICATE_POLICY ${POLICIES},ENCODING UNCOMPRESSED}`,
+    `TS.CREATERULE k j AGGREGATION ${AGGREGATORS} 1`,
+  ),
+  reads: SERIES_READS,
+  depths: [0, 1],
+};
+
 const withRule = (rule: string) =>
   `TS.CREATE k DUPLICATE_POLICY LAST; TS.CREATE j; TS.CREATERULE k j AGGREGATION ${rule}`;
 
@@ -355,10 +369,13 @@ const definitions = inBothModes(
   },
   {
     writes: expand(
-      `FT.CREATE i {TEMPORARY ${MAX_SAFE},INDEXALL ENABLE,MAXTEXTFIELDS NOHL NOFIELDS NOFREQS} SCHEMA a GEO`,
+      `FT.CREATE i {TEMPORARY ${MAX_SAFE},INDEXALL ENABLE,INDEXALL DISABLE,MAXTEXTFIELDS NOHL NOFIELDS NOFREQS} SCHEMA a GEO`,
       'FT.CREATE i ON {HASH,JSON} SCHEMA a {TAG,TEXT} WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE NOINDEX a AS 0 GEO',
       `FT.CREATE i SCHEMA a TEXT PHONETIC dm:en WEIGHT {-0,${MIN_DOUBLE},${MAX_DOUBLE}}`,
       `FT.CREATE i SCHEMA a VECTOR HNSW 8 ${VECTOR} L2 EPSILON 0.1`,
+      'FT.ALTER j SCHEMA ADD e {NUMERIC SORTABLE UNF,TAG SEPARATOR \xff CASESENSITIVE WITHSUFFIXTRIE INDEXEMPTY,TEXT NOSUFFIXTRIE WEIGHT 2 PHONETIC dm:en NOINDEX INDEXMISSING}',
+      `FT.ALTER j SCHEMA ADD e VECTOR FLAT 10 ${VECTOR} {L2,IP} INITIAL_CAP 1 BLOCK_SIZE 1`,
+      `FT.ALTER j SCHEMA ADD e VECTOR HNSW 14 ${VECTOR} COSINE M 2 EF_CONSTRUCTION 1 EF_RUNTIME 1 EPSILON 0.1`,
     ),
   },
 );
@@ -437,6 +454,7 @@ export const MODULE_DOMAINS: readonly Domain[] = [
   ...topK,
   ...tDigest,
   ...series,
+  seriesChoices,
   aggregators,
   ...rules,
   seriesSettings,

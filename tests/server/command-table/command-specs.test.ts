@@ -1,8 +1,9 @@
 import t from 'tap';
 import { Decoder, type ReplyValue } from '../../../protocol/reply-decoder.js';
 import { Request } from '../../../protocol/request.js';
-import { type CommandSpec, type KeySpec, key } from '../../../protocol/spec.js';
+import { type ArgumentSpec, type CommandSpec, type KeySpec, key } from '../../../protocol/spec.js';
 import { findKeys } from '../../../server/command-table/keys.js';
+import { BUILT_IN_MODULES } from '../../../server/modules/names.js';
 import { commandFacts, storedFacts } from '../../helpers/command-facts.js';
 import { isNewer, isNewerCommand } from '../../helpers/newer.js';
 import { needReference } from '../../helpers/reference.js';
@@ -50,6 +51,51 @@ t.test('tests/fixtures/command-facts.jsonl has the descriptions of Valkey', asyn
   t.equal(fixture.size, real.size);
   for (const [name, facts] of fixture) t.strictSame(facts, real.get(name), name);
 });
+
+/** The fewest and the most words that an argument can have. */
+function lengthOf(argument: ArgumentSpec): [fewest: number, most: number] {
+  const { arguments: parts = [], multiple, optional, token, type } = argument;
+  const lengths = parts.map(lengthOf);
+  const keyword = token === undefined ? 0 : 1;
+  const [fewest, most] = [Math.min, Math.max].map((choose, i) => {
+    const all = lengths.map((length) => length[i]);
+    if (type === 'oneof') return keyword + choose(...all);
+    if (type === 'block') return all.reduce((sum, length) => sum + length, keyword);
+    return type === 'pure-token' ? keyword : keyword + 1;
+  });
+  return [optional ? 0 : fewest, multiple ? Infinity : most];
+}
+
+const withNested = (args: readonly ArgumentSpec[] = []): ArgumentSpec[] =>
+  args.flatMap((argument) => [argument, ...withNested(argument.arguments)]);
+
+/** The ways in which a spec is incomplete or contradicts itself. */
+function problemsOf({ args = [], arity, keys = [], name, summary }: CommandSpec): string[] {
+  const [fewest, most] = lengthOf({ name, type: 'block', arguments: args }).map(
+    (length) => length + name.split('|').length,
+  );
+  const keySpecs = new Set(withNested(args).flatMap(({ keySpec }) => keySpec ?? []));
+  const checks = {
+    summary: /^[A-Z].*\.$/.test(summary),
+    arity: arity < 0 ? fewest >= -arity : fewest === arity && most === arity,
+    keys: keySpecs.size === keys.length && keys.every((_, i) => keySpecs.has(i)),
+  };
+  return Object.entries(checks).flatMap(([what, holds]) => (holds ? [] : `${name}: ${what}`));
+}
+
+// The specs of core commands are compared with Valkey's instead.
+for (const emulate of ['valkey', 'redis']) {
+  t.test(`module commands have complete and consistent specs: emulate ${emulate}`, async (t) => {
+    const { server } = await startServer(t, { modules: BUILT_IN_MODULES, emulate });
+    const specs = [...server.engine.commands.allWithSubcommands]
+      .filter(
+        ({ command, subcommands }) => command.spec.module !== undefined && subcommands === null,
+      )
+      .map(({ command }) => command.spec);
+    t.ok(specs.some(({ name }) => name === 'JSON.DEBUG|MEMORY'));
+    t.strictSame(specs.flatMap(problemsOf), []);
+  });
+}
 
 t.test('COMMAND GETKEYS finds keys by the key specs', async (t) => {
   const { call } = await startServer(t);

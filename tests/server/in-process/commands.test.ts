@@ -106,6 +106,7 @@ t.test('defineCommand adds a command to COMMAND', async (t) => {
       arity: -2,
       flags: ['readonly', 'fast'],
       summary: 'Greets.',
+      args: [{ name: 'name', type: 'key', keySpec: 0 }],
       keys: [
         { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
       ],
@@ -115,7 +116,11 @@ t.test('defineCommand adds a command to COMMAND', async (t) => {
   t.equal(await call('greet', 'Ada', 'and', 'Bo'), 'hello Ada and Bo');
   t.equal(await refusalOf(call('GREET')), "ERR wrong number of arguments for 'greet' command");
   t.strictSame(await call('COMMAND', 'GETKEYS', 'greet', 'Ada', 'x'), ['Ada']);
-  t.matchStrict(await call('COMMAND', 'DOCS', 'greet'), ['greet', ['summary', 'Greets.']]);
+  const [, docs] = await call('COMMAND', 'DOCS', 'greet');
+  t.strictSame(docs.slice(0, 2), ['summary', 'Greets.']);
+  t.strictSame(docs.at(-1), [
+    ['name', 'name', 'type', 'key', 'display_text', 'name', 'key_spec_index', 0],
+  ]);
   t.matchStrict(await call('COMMAND', 'INFO', 'greet'), [['greet', -2, ['readonly', 'fast']]]);
   t.ok(((await call('COMMAND', 'LIST')) as string[]).includes('greet'));
   t.match(await call('INFO', 'commandstats'), /cmdstat_greet:calls=1,.*rejected_calls=1,/);

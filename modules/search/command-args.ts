@@ -1,0 +1,222 @@
+/** The arguments of the FT.* commands, as COMMAND DOCS describes them in each mode. */
+import {
+  type ArgumentSpec,
+  block,
+  double,
+  type Emulated,
+  integer,
+  many,
+  oneOf,
+  optional,
+  text,
+  word,
+} from '../module.js';
+import { METRICS } from './index/schema.js';
+
+const words = (...tokens: readonly string[]): ArgumentSpec[] => tokens.map((token) => word(token));
+
+/** A keyword and the arguments that follow it. */
+function clause(token: string, ...parts: ArgumentSpec[]): ArgumentSpec {
+  return block(token.toLowerCase(), parts, { token });
+}
+
+/** A keyword that is followed by one of these words. */
+function choice(token: string, ...tokens: readonly string[]): ArgumentSpec {
+  return oneOf(token.toLowerCase(), words(...tokens), { token });
+}
+
+/** A clause that can occur several times, each time with its keyword. */
+function repeated(spec: ArgumentSpec): ArgumentSpec {
+  return { ...spec, multiple: true, multipleToken: true };
+}
+
+function inRedis(mode: Emulated, ...args: ArgumentSpec[]): ArgumentSpec[] {
+  return mode === 'redis' ? args : [];
+}
+
+export const INDEX = text('index');
+/** The number of words in the argument after it. */
+const COUNT = integer('nargs', { displayText: 'count' });
+const FIELDS = many(text('field'));
+const AS_NAME = text('name', { token: 'AS' });
+const RENAMED_FIELDS = many(block('fields', [text('field'), optional(AS_NAME)]));
+const LANGUAGE = clause('LANGUAGE', word('ENGLISH'));
+const SHARD_OPTIONS = [
+  oneOf('shards', words('ALLSHARDS', 'SOMESHARDS')),
+  oneOf('consistency', words('CONSISTENT', 'INCONSISTENT')),
+];
+
+function vectorAlgorithm(token: string, ...options: ArgumentSpec[]): ArgumentSpec {
+  const attributes = block('attributes', [
+    clause('TYPE', word('FLOAT32')),
+    integer('dimensions', { token: 'DIM' }),
+    choice('DISTANCE_METRIC', ...METRICS),
+    ...[integer('capacity', { token: 'INITIAL_CAP' }), ...options].map(optional),
+  ]);
+  return clause(token, COUNT, attributes);
+}
+
+function schemaFields(mode: Emulated): ArgumentSpec {
+  const tagOptions = [
+    text('separator', { token: 'SEPARATOR' }),
+    word('CASESENSITIVE'),
+    ...inRedis(mode, ...words('WITHSUFFIXTRIE', 'INDEXEMPTY')),
+  ];
+  const textOptions = [
+    word('NOSTEM'),
+    oneOf('suffixes', words('WITHSUFFIXTRIE', 'NOSUFFIXTRIE')),
+    double('weight', { token: 'WEIGHT' }),
+    ...inRedis(mode, text('matcher', { token: 'PHONETIC' }), word('INDEXEMPTY')),
+  ];
+  const algorithms = [
+    vectorAlgorithm('FLAT', integer('size', { token: 'BLOCK_SIZE' })),
+    vectorAlgorithm(
+      'HNSW',
+      integer('links', { token: 'M' }),
+      integer('ef-construction', { token: 'EF_CONSTRUCTION' }),
+      integer('ef-runtime', { token: 'EF_RUNTIME' }),
+      ...inRedis(mode, double('epsilon', { token: 'EPSILON' })),
+    ),
+  ];
+  const type = oneOf('type', [
+    word('NUMERIC'),
+    ...inRedis(mode, word('GEO')),
+    block('tag', [word('TAG'), ...tagOptions.map(optional)]),
+    block('text', [word('TEXT'), ...textOptions.map(optional)]),
+    oneOf('vector', algorithms, { token: 'VECTOR' }),
+  ]);
+  const options = [
+    block('sorting', [word('SORTABLE'), optional(word('UNF'))]),
+    ...inRedis(mode, ...words('NOINDEX', 'INDEXMISSING')),
+  ];
+  const alias = text('alias', { token: 'AS', optional: true });
+  return many(block('fields', [text('field'), alias, type, ...options.map(optional)]));
+}
+
+export function createArgs(mode: Emulated): ArgumentSpec[] {
+  const options = [
+    choice('ON', 'HASH', 'JSON'),
+    clause('PREFIX', COUNT, many(text('prefix'))),
+    LANGUAGE,
+    double('score', { token: 'SCORE' }),
+    ...words('SKIPINITIALSCAN', 'NOSTEM'),
+    integer('length', { token: 'MINSTEMSIZE' }),
+    oneOf('offsets', words('WITHOFFSETS', 'NOOFFSETS')),
+    oneOf('stop-words', [word('NOSTOPWORDS'), clause('STOPWORDS', COUNT, many(text('word')))]),
+    text('characters', { token: 'PUNCTUATION' }),
+    ...inRedis(
+      mode,
+      integer('seconds', { token: 'TEMPORARY' }),
+      choice('INDEXALL', 'ENABLE', 'DISABLE'),
+      ...words('MAXTEXTFIELDS', 'NOHL', 'NOFIELDS', 'NOFREQS'),
+    ),
+  ];
+  return [INDEX, ...options.map(optional), word('SCHEMA'), schemaFields(mode)];
+}
+
+export const ALTER_ARGS = [INDEX, ...words('SCHEMA', 'ADD'), schemaFields('redis')];
+
+export const INFO_ARGS = [
+  INDEX,
+  ...[oneOf('scope', words('LOCAL', 'PRIMARY', 'CLUSTER')), ...SHARD_OPTIONS].map(optional),
+];
+
+const QUERY = text('query');
+const DIRECTION = optional(oneOf('direction', words('ASC', 'DESC')));
+const LIMIT = clause('LIMIT', integer('first'), integer('count'));
+const ROW_COUNT = integer('count', { token: 'COUNT', optional: true });
+
+/** The options that FT.SEARCH and FT.AGGREGATE share. */
+function queryOptions(mode: Emulated): ArgumentSpec[] {
+  return [
+    clause('PARAMS', COUNT, many(block('parameters', [text('name'), text('value')]))),
+    ...words('VERBATIM', 'INORDER'),
+    integer('slop', { token: 'SLOP' }),
+    integer('milliseconds', { token: 'TIMEOUT' }),
+    integer('dialect', { token: 'DIALECT' }),
+    word('LOCALONLY'),
+    ...SHARD_OPTIONS,
+    ...inRedis(
+      mode,
+      LANGUAGE,
+      text('scorer', { token: 'SCORER' }),
+      oneOf('counting', words('WITHCOUNT', 'WITHOUTCOUNT')),
+    ),
+  ];
+}
+
+const UNIT = oneOf('unit', words('M', 'KM', 'FT', 'MI'));
+const CIRCLE = [double('longitude'), double('latitude'), double('radius'), UNIT];
+const REDIS_SEARCH_OPTIONS = [
+  word('WITHSCORES'),
+  clause('INKEYS', COUNT, many(text('key'))),
+  clause('INFIELDS', COUNT, FIELDS),
+  repeated(clause('FILTER', text('field'), text('min'), text('max'))),
+  repeated(clause('GEOFILTER', text('field'), ...CIRCLE)),
+  block('highlight', [
+    word('HIGHLIGHT'),
+    optional(clause('FIELDS', COUNT, FIELDS)),
+    optional(clause('TAGS', text('open'), text('close'))),
+  ]),
+];
+
+function searchOptions(mode: Emulated): ArgumentSpec[] {
+  return [
+    word('NOCONTENT'),
+    clause('RETURN', COUNT, RENAMED_FIELDS),
+    clause('SORTBY', text('field'), DIRECTION),
+    word('WITHSORTKEYS'),
+    LIMIT,
+    ...inRedis(mode, ...REDIS_SEARCH_OPTIONS),
+    ...queryOptions(mode),
+  ].map(optional);
+}
+
+function aggregateOptions(mode: Emulated): ArgumentSpec[] {
+  const isRedis = mode === 'redis';
+  const loaded = block('list', [COUNT, isRedis ? RENAMED_FIELDS : FIELDS]);
+  const operands = isRedis ? many(text('argument')) : text('argument');
+  const reduction = oneOf('reduction', [
+    clause('COUNT', word('0', { name: 'no-arguments' })),
+    block('call', [text('function'), COUNT, operands]),
+  ]);
+  const reducers = repeated(clause('REDUCE', reduction, optional(AS_NAME)));
+  const sortKeys = many(block('keys', [text(isRedis ? 'field' : 'expression'), DIRECTION]));
+  const stage = oneOf('stage', [
+    clause('APPLY', text('expression'), AS_NAME),
+    text('condition', { token: 'FILTER' }),
+    clause('GROUPBY', COUNT, isRedis ? optional(FIELDS) : FIELDS, optional(reducers)),
+    clause('SORTBY', COUNT, sortKeys, integer('rows', { token: 'MAX', optional: true })),
+    LIMIT,
+  ]);
+  const idleTime = integer('milliseconds', { token: 'MAXIDLE', optional: true });
+  return [
+    oneOf('load', [word('*', { name: 'all' }), loaded], { token: 'LOAD' }),
+    many(stage),
+    word('ADDSCORES'),
+    ...inRedis(mode, block('cursor', [word('WITHCURSOR'), ROW_COUNT, idleTime])),
+    ...queryOptions(mode),
+  ].map(optional);
+}
+
+export function searchArgs(mode: Emulated): ArgumentSpec[] {
+  return [INDEX, QUERY, ...searchOptions(mode)];
+}
+
+export function aggregateArgs(mode: Emulated): ArgumentSpec[] {
+  return [INDEX, QUERY, ...aggregateOptions(mode)];
+}
+
+export function profileArgs(mode: Emulated): ArgumentSpec[] {
+  const query = [optional(word('LIMITED')), { ...QUERY, token: 'QUERY' }];
+  const search = clause('SEARCH', ...query, ...searchOptions(mode));
+  const aggregate = clause('AGGREGATE', ...query, ...aggregateOptions(mode));
+  return [INDEX, oneOf('command', [search, aggregate])];
+}
+
+export const CURSOR_ARGS = [
+  oneOf('action', [
+    clause('READ', INDEX, integer('cursor'), ROW_COUNT),
+    clause('DEL', INDEX, integer('cursor')),
+  ]),
+];
