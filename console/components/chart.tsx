@@ -15,22 +15,33 @@ interface ChartProps<Measure extends string> {
   readonly max?: number;
   /** Ticks are multiples of this. */
   readonly steps?: readonly number[];
-  /** For a user's data, which may be of any date and sign: the axes fit the points. */
+  /** For a user's data, which may be of any date and sign: the axes fit the points, and time has an axis. */
   readonly isStored?: boolean;
 }
 
 const HEIGHT = 104;
+const TIME_AXIS_HEIGHT = 36;
+const DAY_MS = 86_400_000;
+/** The possible distances between the ticks of a time axis. */
+const TIME_STEPS_MS = [
+  ...[1, 2, 5, 10, 20, 50, 100, 200, 500],
+  ...[1000, 60_000].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
+  ...[1, 2, 3, 6, 12].map((hours) => hours * 3_600_000),
+  ...[1, 2, 7, 14, 30, 90, 180].map((days) => days * DAY_MS),
+  ...Array.from({ length: 20 }, (_, i) => 2 ** i * 365 * DAY_MS),
+];
 const MIN_SPAN_MS = 10_000;
 
 export function Chart<Measure extends string>(props: ChartProps<Measure>) {
   const { format, isStored, note, points, series, title } = props;
+  const height = HEIGHT + (isStored ? TIME_AXIS_HEIGHT : 0);
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | null>(null);
   const [pointed, setPointed] = useState<number | null>(null);
   useEffect(() => {
     const element = box.current as HTMLDivElement;
-    plot.current = new UPlot(optionsOf(props, element, setPointed), [[]], element);
-    const resize = () => plot.current?.setSize({ width: element.clientWidth, height: HEIGHT });
+    plot.current = new UPlot(optionsOf(props, element, height, setPointed), [[]], element);
+    const resize = () => plot.current?.setSize({ width: element.clientWidth, height });
     const observer = new ResizeObserver(resize);
     observer.observe(element);
     return () => {
@@ -77,9 +88,22 @@ export function Chart<Measure extends string>(props: ChartProps<Measure>) {
   );
 }
 
+/** Times in UTC, each with its date where that changes. Timestamps that are not dates remain numbers. */
+function timeLabels(ticks: readonly number[], stepMs: number): string[] {
+  const dates = ticks.map((tick) => dateOfId(`${tick}`).split(' '));
+  if (dates.some(([date]) => date === '')) return ticks.map(String);
+  const length =
+    stepMs < 1000 ? '00:00:00.000'.length : stepMs < 60_000 ? '00:00:00'.length : '00:00'.length;
+  return dates.map(([date = '', time = ''], i) => {
+    if (stepMs >= DAY_MS) return date;
+    return time.slice(0, length) + (date === dates[i - 1]?.[0] ? '' : `\n${date} UTC`);
+  });
+}
+
 function optionsOf<Measure extends string>(
   props: ChartProps<Measure>,
   element: HTMLElement,
+  height: number,
   point: (index: number | null) => void,
 ) {
   const { format, isStored, max, series, steps } = props;
@@ -90,11 +114,12 @@ function optionsOf<Measure extends string>(
     font: '11px Inter, system-ui, sans-serif',
     ticks: { show: false },
   };
+  const grid = { stroke: colour('border-top-color'), width: 1 };
   const top = (highest: number) => max ?? Math.max(highest * 1.15, 4);
   const options: UPlot.Options = {
     width: element.clientWidth,
-    height: HEIGHT,
-    padding: [8, 0, 8, 0],
+    height,
+    padding: isStored ? [8, 40, 8, 0] : [8, 0, 8, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 6 } },
     hooks: { setCursor: [({ cursor }) => point(cursor.idx ?? null)] },
@@ -108,14 +133,22 @@ function optionsOf<Measure extends string>(
           y: { range: (_, __, highest) => [0, top(highest ?? 0)] },
         },
     axes: [
-      { show: false },
+      {
+        ...axis,
+        show: isStored === true,
+        size: TIME_AXIS_HEIGHT,
+        space: 110,
+        incrs: TIME_STEPS_MS,
+        grid,
+        values: (_, ticks, _axis, _space, stepMs) => timeLabels(ticks, stepMs),
+      },
       {
         ...axis,
         size: 54,
         gap: 6,
         space: 26,
         ...(steps && { incrs: [...steps] }),
-        grid: { stroke: colour('border-top-color'), width: 1 },
+        grid,
         values: (_, ticks) => ticks.map(format),
       },
     ],

@@ -169,7 +169,7 @@ function Syntax({ name, node }: { name: string; node: ServerNode }) {
   const { value } = useLoad(read, [node, name]);
   return (
     <p class="hint">
-      <code>
+      <code tabIndex={0}>
         <strong>{name}</strong> {value?.syntax}
       </code>
       <span class="muted">{value?.summary}</span>

@@ -21,11 +21,13 @@ function syntaxOf(argument: Reply): string {
   const { arguments: inner, display_text, flags, name, token, type } = fieldsOf(argument);
   const has = (flag: string) => stringsOf(flags).includes(flag);
   const parts = listOf(inner).map(syntaxOf);
-  const group = type === 'oneof' ? parts.join(' | ') : parts.join(' ');
+  // The brackets of an optional choice are enough to group it.
+  const isBare = has('optional') && !token && !has('multiple');
+  const choices = isBare ? parts.join(' | ') : `<${parts.join(' | ')}>`;
+  const group = type === 'oneof' ? choices : parts.join(' ');
   const value = type === 'pure-token' ? '' : group || `${display_text ?? name}`;
   const text = [token, value, has('multiple') && '…'].filter(Boolean).join(' ');
-  if (has('optional')) return `[${text}]`;
-  return type === 'oneof' ? `<${text}>` : text;
+  return has('optional') ? `[${text}]` : text;
 }
 
 /** The command that a line names, and those that it could be the beginning of. */

@@ -5,15 +5,19 @@ import type { CommandWords } from './replies.js';
 import { textOf, wordsOf } from './text.js';
 import {
   BLOOM_TYPE,
+  byType,
+  COUNT_MIN_TYPE,
+  CUCKOO_TYPE,
   isUnchanged,
   JSON_TYPE,
-  REDIS_BLOOM_TYPE,
-  REDIS_SERIES_TYPE,
   type Row,
   SERIES_TYPE,
   type Shown,
+  T_DIGEST_TYPE,
+  TOP_K_TYPE,
 } from './values.js';
 
+/** How the values of a type are shown. */
 export interface KeyKind {
   readonly label: string;
   /** The unit of `Value.length`. */
@@ -21,6 +25,12 @@ export interface KeyKind {
   readonly columns: readonly string[];
   /** Whether a filter can select its elements, by their names. */
   readonly isFiltered?: boolean;
+  /** Whether it cannot list its items, but can estimate the count of a given one. */
+  readonly hasLookup?: boolean;
+}
+
+/** A type whose values can also be created and changed. */
+export interface EditableKind extends KeyKind {
   /** The labels of the inputs for a new element, or for the value of a new key. */
   readonly inputs: readonly string[];
   /** Adds an element. @throws {Error} When the inputs are not valid. */
@@ -49,7 +59,7 @@ const guarded = (
   guard: { checks: [[request, reply]], conflict },
 });
 
-const STRING: KeyKind = {
+const STRING: EditableKind = {
   label: 'string',
   unit: 'byte',
   columns: [],
@@ -61,7 +71,7 @@ const STRING: KeyKind = {
   }),
 };
 
-const HASH: KeyKind = {
+const HASH: EditableKind = {
   label: 'hash',
   unit: 'field',
   columns: ['Field', 'Value'],
@@ -80,7 +90,7 @@ const HASH: KeyKind = {
       : guarded(one(key, 'HDEL', key, field), ['HGET', key, field], old),
 };
 
-const LIST: KeyKind = {
+const LIST: EditableKind = {
   label: 'list',
   unit: 'element',
   columns: ['Index', 'Value'],
@@ -98,7 +108,7 @@ const LIST: KeyKind = {
   },
 };
 
-const SET: KeyKind = {
+const SET: EditableKind = {
   label: 'set',
   unit: 'member',
   columns: ['Member'],
@@ -114,7 +124,7 @@ const SET: KeyKind = {
   remove: (key, { cells }) => one(key, 'SREM', key, ...cells),
 };
 
-const SORTED_SET: KeyKind = {
+const SORTED_SET: EditableKind = {
   label: 'zset',
   unit: 'member',
   columns: ['Score', 'Member'],
@@ -131,7 +141,7 @@ const SORTED_SET: KeyKind = {
     guarded(one(key, 'ZREM', key, member), ['ZSCORE', key, member], old),
 };
 
-const STREAM: KeyKind = {
+const STREAM: EditableKind = {
   label: 'stream',
   unit: 'entry',
   columns: ['ID', 'Fields'],
@@ -144,7 +154,7 @@ const STREAM: KeyKind = {
   remove: (key, { cells: [id = ''] }) => one(key, 'XDEL', key, id),
 };
 
-const PATH_HASH: KeyKind = {
+const PATH_HASH: EditableKind = {
   label: 'pathhash',
   unit: 'path',
   columns: ['Path', 'Field', 'Value'],
@@ -164,7 +174,7 @@ const PATH_HASH: KeyKind = {
     guarded(one(key, 'PHDEL', key, path, field), ['PHGET', key, path, field], old),
 };
 
-const DOCUMENT: KeyKind = {
+const DOCUMENT: EditableKind = {
   label: 'JSON',
   unit: 'byte',
   columns: [],
@@ -178,7 +188,7 @@ const DOCUMENT: KeyKind = {
   },
 };
 
-const BLOOM: KeyKind = {
+const BLOOM: EditableKind = {
   label: 'bloom',
   unit: 'item',
   columns: [],
@@ -186,7 +196,7 @@ const BLOOM: KeyKind = {
   add: (key, inputs) => one(key, 'BF.ADD', key, ...inputs),
 };
 
-const SERIES: KeyKind = {
+const SERIES: EditableKind = {
   label: 'series',
   unit: 'sample',
   columns: ['Time', 'Value'],
@@ -195,8 +205,10 @@ const SERIES: KeyKind = {
   remove: (key, { cells: [time = ''] }) => one(key, 'TS.DEL', key, time, time),
 };
 
+const COUNTS = ['Estimate', 'Item'];
+
 /** By the names of TYPE. */
-export const KINDS: ReadonlyMap<string, KeyKind> = new Map([
+export const KINDS = byType<KeyKind>([
   ['string', STRING],
   ['hash', HASH],
   ['list', LIST],
@@ -206,18 +218,24 @@ export const KINDS: ReadonlyMap<string, KeyKind> = new Map([
   ['pathhash', PATH_HASH],
   [JSON_TYPE, DOCUMENT],
   [BLOOM_TYPE, BLOOM],
-  [REDIS_BLOOM_TYPE, BLOOM],
   [SERIES_TYPE, SERIES],
-  [REDIS_SERIES_TYPE, SERIES],
+  [CUCKOO_TYPE, { label: 'cuckoo', unit: 'item', columns: COUNTS, hasLookup: true }],
+  [COUNT_MIN_TYPE, { label: 'count-min', unit: 'occurrence', columns: COUNTS, hasLookup: true }],
+  [TOP_K_TYPE, { label: 'top-k', unit: 'item', columns: COUNTS }],
+  [T_DIGEST_TYPE, { label: 't-digest', unit: 'observation', columns: ['Quantile', 'Estimate'] }],
 ]);
 
-export function createKey(key: string, kind: KeyKind, inputs: readonly string[]): Change {
+export function isEditable(kind: KeyKind | undefined): kind is EditableKind {
+  return kind !== undefined && 'add' in kind;
+}
+
+export function createKey(key: string, kind: EditableKind, inputs: readonly string[]): Change {
   return guarded(kind.add(key, inputs), ['EXISTS', key], '0', 'That key exists.');
 }
 
 /** Adds an element, but does not bring back a key that has expired or was deleted. */
 export function addElement(key: string, type: string, inputs: readonly string[]): Change {
-  return guarded((KINDS.get(type) as KeyKind).add(key, inputs), ['TYPE', key], type, GONE);
+  return guarded((KINDS.get(type) as EditableKind).add(key, inputs), ['TYPE', key], type, GONE);
 }
 
 /** @param shown - What the key must still be. */

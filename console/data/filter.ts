@@ -5,12 +5,19 @@ import { arrayOfBytes, bytesOfText, literalGlob, runsWithEdges, unescaped } from
 export interface ScanFilter {
   /** For MATCH. It may let more through than `test`. */
   readonly match: string;
+  /** The bytes that the text stands for, if it is taken as a whole name. */
+  readonly literal: string;
   test(name: string): boolean;
   /** Whether the text is this whole name. */
   isExactly(name: string): boolean;
 }
 
-export const ALL: ScanFilter = { match: '*', test: () => true, isExactly: () => false };
+export const ALL: ScanFilter = {
+  match: '*',
+  literal: '',
+  test: () => true,
+  isExactly: () => false,
+};
 
 export function globTest(pattern: string): (name: string) => boolean {
   const glob = arrayOfBytes(pattern);
@@ -39,6 +46,7 @@ export function filterOf(text: string): ScanFilter {
   const plain = /^[^*?[\\]*/.exec(raw.replace(/^\*+/, ''))?.[0] ?? '';
   return {
     match: plain === '' ? '*' : `*${plain}*`,
+    literal: bytes,
     test: (name) =>
       name.includes(raw) ||
       name.includes(bytes) ||

@@ -4,7 +4,7 @@
  * ACL DRYRUN is for administrators. But any user can queue requests after MULTI, where they are checked, and discard them.
  */
 import { ReplyError } from '../../protocol/reply-decoder.js';
-import { deleteKey, expireKey, KINDS, renameKey } from './edits.js';
+import { deleteKey, expireKey, isEditable, KINDS, renameKey } from './edits.js';
 import { type CommandWords, isRedirect, type Reply, withoutErrors } from './replies.js';
 import type { Reading } from './values.js';
 
@@ -22,7 +22,8 @@ export class RightsReader {
   private hasWritableKey = false;
 
   *ofKey(key: string, type: string): Reading<AllowedActions> {
-    const kind = KINDS.get(type);
+    const shown = KINDS.get(type);
+    const kind = isEditable(shown) ? shown : undefined;
     const changes = {
       add: kind?.add(
         key,
@@ -53,7 +54,9 @@ export class RightsReader {
    */
   *ofDatabase(sample: string): Reading<AllowedActions> {
     // Few servers have time series, and an unknown command would pass for an allowed one.
-    const kinds = [...new Set(KINDS.values())].filter(({ label }) => label !== 'series');
+    const kinds = [...new Set(KINDS.values())]
+      .filter(isEditable)
+      .filter(({ label }) => label !== 'series');
     const adds = kinds.flatMap(
       (kind) =>
         kind.add(

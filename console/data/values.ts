@@ -5,6 +5,7 @@
  * and the server, for the report of a test, without one.
  */
 import { ALL, type ScanFilter } from './filter.js';
+import { count as countText } from './format.js';
 import {
   type CommandWords,
   fieldsOf,
@@ -53,9 +54,27 @@ export interface Value {
 export const JSON_TYPE = 'ReJSON-RL';
 export const BLOOM_TYPE = 'bloomfltr';
 export const SERIES_TYPE = 'ts-series';
+export const CUCKOO_TYPE = 'cf-filter';
+export const COUNT_MIN_TYPE = 'count-min';
+export const TOP_K_TYPE = 'topk-list';
+export const T_DIGEST_TYPE = 'td-digest';
+
 /** The replies of TYPE under `emulate redis`. SCAN knows both names there. */
-export const REDIS_BLOOM_TYPE = 'MBbloom--';
-export const REDIS_SERIES_TYPE = 'TSDB-TYPE';
+export const REDIS_TYPES: ReadonlyMap<string, string> = new Map([
+  ['MBbloom--', BLOOM_TYPE],
+  ['TSDB-TYPE', SERIES_TYPE],
+  ['MBbloomCF', CUCKOO_TYPE],
+  ['CMSk-TYPE', COUNT_MIN_TYPE],
+  ['TopK-TYPE', TOP_K_TYPE],
+  ['TDIS-TYPE', T_DIGEST_TYPE],
+]);
+
+/** A table by type name, which also has each type under its name in Redis. */
+export function byType<T>(entries: readonly (readonly [string, T])[]): ReadonlyMap<string, T> {
+  const table = new Map(entries);
+  for (const [alias, type] of REDIS_TYPES) table.set(alias, table.get(type) as T);
+  return table;
+}
 
 const PAGE_BYTES = 64 * 1024;
 const PAGE_ROWS = 100;
@@ -256,12 +275,78 @@ function* readJson(key: string): Reading<Partial<Value>> {
   return { length: `${text}`.length, text: `${text}` };
 }
 
+/** The fields of a reply such as that of BF.INFO. */
+function notesOf(info: Reply | undefined): Value['notes'] {
+  return pairsOf(listOf(info)).map(([name, value]) => [
+    `${name}`.replace(/^./, (first) => first.toUpperCase()),
+    `${value ?? '-'}`,
+  ]);
+}
+
 function* readBloom(key: string): Reading<Partial<Value>> {
   const [items, info] = yield* ask(['BF.CARD', key], ['BF.INFO', key]);
-  const notes = pairsOf(listOf(info)).map(
-    ([name, value]) => [`${name}`, `${value ?? '-'}`] as const,
+  return { length: Number(items), notes: notesOf(info) };
+}
+
+/** A row with the estimated count of the item that the filter names, for sketches that cannot list their items. */
+function* lookUp(command: string, key: string, filter: ScanFilter): Reading<Row[]> {
+  if (filter === ALL) return [];
+  const [estimate] = yield* ask([command, key, filter.literal]);
+  return [{ cells: [`${estimate}`, filter.literal] }];
+}
+
+function* readCuckoo(key: string, _cursor: string, filter: ScanFilter): Reading<Partial<Value>> {
+  const [info] = yield* ask(['CF.INFO', key]);
+  const length = Number(fieldsOf(info)['Number of items inserted']);
+  return { length, notes: notesOf(info), rows: yield* lookUp('CF.COUNT', key, filter) };
+}
+
+function* readCountMin(key: string, _cursor: string, filter: ScanFilter): Reading<Partial<Value>> {
+  const [info] = yield* ask(['CMS.INFO', key]);
+  const { count, depth, width } = fieldsOf(info);
+  const excess = countText(Math.floor((2 * Number(count)) / Number(width)));
+  const certainty = Math.min(Math.floor(1000 * (1 - 2 ** -Number(depth))), 999) / 10;
+  const bound = ['Overestimate', `at most ${excess}, with ${certainty} % probability`] as const;
+  const rows = yield* lookUp('CMS.QUERY', key, filter);
+  return { length: Number(count), notes: [...notesOf(info), bound], rows };
+}
+
+function* readTopK(key: string, cursor: string): Reading<Partial<Value>> {
+  const [info, list] = yield* ask(['TOPK.INFO', key], ['TOPK.LIST', key, 'WITHCOUNT']);
+  const items = pairsOf(stringsOf(list));
+  const end = Number(cursor) + PAGE_ROWS;
+  const rows = items.slice(Number(cursor), end).map(([item, count]) => ({ cells: [count, item] }));
+  return { length: items.length, notes: notesOf(info), rows, next: offsetAfter(end, items.length) };
+}
+
+const QUANTILES = {
+  min: 0,
+  p1: 0.01,
+  p10: 0.1,
+  p25: 0.25,
+  median: 0.5,
+  p75: 0.75,
+  p90: 0.9,
+  p99: 0.99,
+  'p99.9': 0.999,
+  max: 1,
+};
+
+function* readDigest(key: string): Reading<Partial<Value>> {
+  const [info, mean, values] = yield* ask(
+    ['TDIGEST.INFO', key],
+    ['TDIGEST.TRIMMED_MEAN', key, 0, 1],
+    ['TDIGEST.QUANTILE', key, ...Object.values(QUANTILES)],
   );
-  return { length: Number(items), notes };
+  const { Compression, Observations } = fieldsOf(info);
+  const compression = ['Compression', `${Compression}`] as const;
+  if (Observations === 0) return { notes: [compression] };
+  // The last digits of an interpolated value are noise.
+  const rounded = (value: Reply | undefined) => `${Number(Number(value).toPrecision(12))}`;
+  const rows = Object.keys(QUANTILES).map((name, i) => ({
+    cells: [name, rounded(listOf(values)[i])],
+  }));
+  return { length: Number(Observations), notes: [compression, ['Mean', rounded(mean)]], rows };
 }
 
 /** A chart has so many points, which are the means of about so many of the newest samples. */
@@ -328,7 +413,7 @@ function* readPathHash(key: string, cursor: string): Reading<Partial<Value>> {
   return { length: Number(length), rows, next };
 }
 
-const READERS: ReadonlyMap<string, Reader> = new Map([
+const READERS = byType<Reader>([
   ['string', readString],
   ['hash', readHash],
   ['list', readList],
@@ -338,7 +423,9 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
   ['pathhash', readPathHash],
   [JSON_TYPE, readJson],
   [BLOOM_TYPE, readBloom],
-  [REDIS_BLOOM_TYPE, readBloom],
   [SERIES_TYPE, readSeries],
-  [REDIS_SERIES_TYPE, readSeries],
+  [CUCKOO_TYPE, readCuckoo],
+  [COUNT_MIN_TYPE, readCountMin],
+  [TOP_K_TYPE, readTopK],
+  [T_DIGEST_TYPE, readDigest],
 ]);

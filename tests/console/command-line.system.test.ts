@@ -148,3 +148,24 @@ t.test(
     await shows(page, 'main', /Password/);
   },
 );
+
+t.test('the command line shows the syntax of module commands', WITH_BROWSER, async (t) => {
+  const { page } = await openConsole(t, { emulate: 'redis' });
+  const hints = {
+    'json.set ': 'JSON.SET key path json [NX | XX] Stores a document, or sets values inside one.',
+    'json.debug depth ': "JSON.DEBUG DEPTH key Returns a document's nesting depth.",
+    'ts.create ': 'TS.CREATE key [RETENTION retention-ms] [ENCODING <COMPRESSED | UNCOMPRESSED>] [',
+  };
+  for (const [line, hint] of Object.entries(hints)) {
+    await page.getByRole('textbox', { name: 'Command' }).fill(line);
+    await shows(page, '.hint', new RegExp(`^${line}.*\\.$`, 'i'));
+    t.equal((await textIn(page, '.hint')).slice(0, hint.length), hint);
+  }
+
+  await page.setViewportSize({ width: 400, height: 500 });
+  const input = page.getByRole('textbox', { name: 'Command' });
+  await input.fill('ft.profile ');
+  await shows(page, '.hint', /timings\.$/);
+  const { height, y } = await input.boundingBox();
+  t.ok(y + height <= 500, 'a long hint leaves the input in the window');
+});

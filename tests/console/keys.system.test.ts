@@ -185,3 +185,39 @@ t.test('a time series is drawn, above its newest samples', WITH_BROWSER, async (
     /2,000 samples.*mean of several.*Label room <b> Rule to hourly MAX per 3600000 ms.*1700001999000 ?2023-11-14/,
   );
 });
+
+t.test('the chart of a time series has a time axis', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t);
+  await page.setViewportSize({ width: 1280, height: 720 });
+  await page.evaluate(() => {
+    const { prototype } = CanvasRenderingContext2D;
+    const { clearRect, fillText } = prototype;
+    prototype.clearRect = function (...args) {
+      globalThis.labels = [];
+      clearRect.apply(this, args);
+    };
+    prototype.fillText = function (text, ...args) {
+      globalThis.labels.push(text);
+      fillText.call(this, text, ...args);
+    };
+  });
+  const midnight = Date.UTC(2024, 0, 2);
+  const cases = {
+    hours: [
+      midnight - 7_200_000,
+      midnight + 7_200_000,
+      /^22:00,2024-01-01 UTC,23:00,00:00,2024-01-02 UTC,01:00,02:00,/,
+    ],
+    moment: [midnight, midnight + 4, /^00:00:00.000,2024-01-02 UTC,00:00:00.001,/],
+    days: [midnight, midnight + 4 * 86_400_000, /^2024-01-02,2024-01-03,/],
+    counter: [1000, 5000, /^1000,2000,3000,4000,5000,/],
+    widest: [0, Number.MAX_SAFE_INTEGER, /^0,\d{16},/],
+  };
+  for (const [key, [first, last, labels]] of Object.entries(cases)) {
+    await call('TS.ADD', key, first, 1);
+    await call('TS.ADD', key, last, 2);
+    await goTo(page, `#keys/0/${key}`);
+    await untilReply(() => page.evaluate('String(globalThis.labels)'), labels);
+    t.equal(await page.locator('.chart canvas').count(), 1, key);
+  }
+});

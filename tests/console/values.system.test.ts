@@ -5,6 +5,7 @@ import { encode } from '@msgpack/msgpack';
 import t from 'tap';
 import {
   enter,
+  findings,
   goTo,
   openConsole,
   press,
@@ -99,6 +100,61 @@ t.test('gzip, MessagePack and geohashes are decoded, and stay text', WITH_BROWSE
     t.equal(await page.locator('img').count(), 0, key);
   }
 });
+
+for (const emulate of ['valkey', 'redis']) {
+  t.test(`sketches are named and shown: emulate ${emulate}`, WITH_BROWSER, async (t) => {
+    const { call, page } = await openConsole(t, { emulate, modules: ['sketches'] });
+    const html = '<img src=x onerror=alert(1)>';
+    await call('CF.INSERT', 'a', 'ITEMS', html, html, 'other');
+    await call('CMS.INITBYDIM', 'b', 100, 3);
+    await call('CMS.INCRBY', 'b', html, 7, 'other', 993);
+    await call('TOPK.RESERVE', 'c', 200, 5000, 5, 0.9);
+    await call(
+      'TOPK.INCRBY',
+      'c',
+      html,
+      9,
+      ...Array.from({ length: 149 }, (_, i) => [i, 1]).flat(),
+    );
+    await call('TDIGEST.CREATE', 'd');
+    await call('TDIGEST.ADD', 'd', 1, 2, 3, 4, 90);
+    await call('TDIGEST.CREATE', 'e');
+    await goTo(page, '#keys');
+    await shows(page, '[role=tree]', /^a cuckoo b count-min c top-k d t-digest e t-digest$/);
+
+    const views = {
+      a: [/cuckoo 3 items .* Bucket size 2 /, `2 ${html}`],
+      b: [
+        /1,000 occurrences .* Width 100 Depth 3 .* at most 20, with 87.5 % probability$/,
+        `7 ${html}`,
+      ],
+      c: [
+        /top-k 150 items .* K 200 .* Decay 0.9 Estimate Item 9 <img src=x onerror=alert\(1\)> 1 /,
+      ],
+      d: [/5 observations .* Compression 100 Mean 20 .* min 1 .* median 3 .* max 90$/],
+      e: [/0 observations .* Compression 100$/],
+    };
+    for (const [key, [text, found]] of Object.entries(views)) {
+      await goTo(page, `#keys/0/${key}`);
+      await shows(page, '.key-view', text);
+      if (found !== undefined) {
+        await page.getByLabel('Look up an item').fill(html);
+        await page.locator('.key-view tbody').waitFor();
+        t.equal(await textIn(page, '.key-view tbody'), found);
+      }
+      t.equal(await page.locator('img').count(), 0, key);
+      t.strictSame(await findings(page), [], key);
+    }
+
+    await goTo(page, '#keys/0/c');
+    await press(page, 'Load more');
+    await untilReply(() => page.locator('.key-view tbody tr').count(), /^150$/);
+    await page.getByLabel('Type', { exact: true }).selectOption({ label: 't-digest' });
+    await shows(page, '[role=tree]', /^d t-digest e t-digest$/);
+    await press(page, 'New key');
+    t.match(await textIn(page, 'dialog select'), /^string .* bloom series$/);
+  });
+}
 
 t.test('a stream shows its groups, consumers and pending entries', WITH_BROWSER, async (t) => {
   const { call, clock, page } = await openConsole(t, { clock: 'manual' });

@@ -6,8 +6,8 @@ import {
   addElement,
   createKey,
   deleteKey,
+  type EditableKind,
   expireKey,
-  type KeyKind,
   renameKey,
 } from '../../data/edits.js';
 import { indentedJson } from '../../data/text.js';
@@ -32,7 +32,7 @@ function inputOf(label: string, value = ''): FormInput {
   };
 }
 
-export const newKeyForm = (kind: KeyKind): KeyForm => ({
+export const newKeyForm = (kind: EditableKind): KeyForm => ({
   title: 'New key',
   inputs: ['Key', ...kind.inputs].map((label) => inputOf(label)),
   action: 'Create',
@@ -68,7 +68,7 @@ export const expiryForm = (key: string, { expiresAtMs, ttlMs }: KeyFacts): KeyFo
   plan: ([seconds = '']) => expireKey(key, seconds, expiresAtMs ?? -1),
 });
 
-export const addForm = (key: string, type: string, kind: KeyKind): KeyForm => ({
+export const addForm = (key: string, type: string, kind: EditableKind): KeyForm => ({
   title: `Add ${kind.unit}`,
   inputs: kind.inputs.map((label) => inputOf(label)),
   action: 'Add',
@@ -76,7 +76,7 @@ export const addForm = (key: string, type: string, kind: KeyKind): KeyForm => ({
 });
 
 /** Null for a type whose elements cannot be changed. */
-export function editForm(key: string, kind: KeyKind, row: Row): KeyForm | null {
+export function editForm(key: string, kind: EditableKind, row: Row): KeyForm | null {
   const { edit, editedCell = 0 } = kind;
   if (edit === undefined) return null;
   const label = kind.columns[editedCell] ?? kind.inputs[0] ?? '';
@@ -89,7 +89,7 @@ export function editForm(key: string, kind: KeyKind, row: Row): KeyForm | null {
   };
 }
 
-export function removeForm(key: string, { remove }: KeyKind, row: Row): KeyForm | null {
+export function removeForm(key: string, { remove }: EditableKind, row: Row): KeyForm | null {
   if (remove === undefined) return null;
   const plan = () => remove(key, row);
   return { title: 'Remove this?', inputs: [], action: 'Remove', isDestructive: true, plan };

@@ -105,6 +105,15 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
           )}
         </div>
       )}
+      {live && kind?.hasLookup && (
+        <div class="value-tools">
+          <FilterInput
+            label="Look up an item"
+            placeholder="Look up an item"
+            onChange={key.setFilter}
+          />
+        </div>
+      )}
       {value && kind && <ValueView {...{ kind, name, rights, type, value, whole }} ask={setForm} />}
       {value && value.next !== null && (
         <div class="value-tools">

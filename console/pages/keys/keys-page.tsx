@@ -9,10 +9,10 @@ import { linkTo, useLoad } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
 import type { KeySource } from '../../connection/key-source.js';
 import { applyChange, type Change } from '../../data/changes.js';
-import { type KeyKind, KINDS } from '../../data/edits.js';
+import { type EditableKind, isEditable, KINDS } from '../../data/edits.js';
 import { ALL } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
-import { REDIS_BLOOM_TYPE, REDIS_SERIES_TYPE } from '../../data/values.js';
+import { REDIS_TYPES } from '../../data/values.js';
 import { DeleteKeys } from './delete-keys.js';
 import { newKeyForm } from './forms.js';
 import { KeyView } from './key-view.js';
@@ -163,11 +163,11 @@ function NoKeys({
   );
 }
 
-function TypeOptions() {
+function TypeOptions({ isForNewKey }: { isForNewKey?: boolean }) {
   return (
     <>
       {[...KINDS]
-        .filter(([type]) => type !== REDIS_BLOOM_TYPE && type !== REDIS_SERIES_TYPE)
+        .filter(([type, kind]) => !REDIS_TYPES.has(type) && (!isForNewKey || isEditable(kind)))
         .map(([type, { label }]) => (
           <option key={type} value={type}>
             {label}
@@ -202,13 +202,13 @@ function NewKey(props: { create(change: Change): Promise<void>; onClose(): void 
   const [type, setType] = useState('string');
   return (
     <FormDialog
-      form={{ ...newKeyForm(KINDS.get(type) as KeyKind), run: props.create }}
+      form={{ ...newKeyForm(KINDS.get(type) as EditableKind), run: props.create }}
       onClose={props.onClose}
     >
       <div class="field">
         <label for="new-type">Type</label>
         <select id="new-type" onChange={({ currentTarget }) => setType(currentTarget.value)}>
-          <TypeOptions />
+          <TypeOptions isForNewKey />
         </select>
       </div>
     </FormDialog>

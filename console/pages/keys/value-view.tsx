@@ -5,7 +5,7 @@ import { Empty, Facts, Table } from '../../components/basics.js';
 import { Chart } from '../../components/chart.js';
 import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../components/content.js';
 import { Icon, IconButton } from '../../components/icons.js';
-import type { KeyKind } from '../../data/edits.js';
+import { isEditable, type KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
 import { pairsOf } from '../../data/replies.js';
 import type { AllowedActions } from '../../data/rights.js';
@@ -64,7 +64,7 @@ export function ValueView(props: ValueProps) {
       )}
       {hasNotes && <Facts of={notes} />}
       {value.rows.length > 0 && <RowsView {...props} />}
-      {rights.has('add') && (
+      {isEditable(kind) && rights.has('add') && (
         <div class="value-tools">
           <button type="button" onClick={() => ask(addForm(name, type, kind))}>
             <Icon name="plus" /> Add {kind.unit}
@@ -79,7 +79,7 @@ function TextView({ ask, kind, name, rights, text, value, whole }: ValueProps & 
   const isWhole = value.next === null;
   return (
     <Content bytes={text} name={name} rest={isWhole ? undefined : (whole ?? 'unavailable')}>
-      {rights.has('edit') && isWhole && text.length <= MAX_EDITED_BYTES && (
+      {isEditable(kind) && rights.has('edit') && isWhole && text.length <= MAX_EDITED_BYTES && (
         <button type="button" onClick={() => ask(editForm(name, kind, { cells: [text] }))}>
           <Icon name="edit" /> Edit
         </button>
@@ -127,14 +127,14 @@ function RowsView(props: ValueProps) {
             .map((cell) => cell.slice(0, 40))
             .join(' '),
         );
-        const isEditable = !hiddenBytes && cells.every(({ length }) => length <= MAX_EDITED_BYTES);
+        const isSmall = !hiddenBytes && cells.every(({ length }) => length <= MAX_EDITED_BYTES);
         return (
           <tr>
             <Cells {...props} row={row} note={noteOf(row)} />
             {hasTtl && <td class="number">{ttlMs >= 0 && duration(ttlMs)}</td>}
-            {hasActions && (
+            {isEditable(kind) && hasActions && (
               <td class="actions">
-                {rights.has('edit') && isEditable && (
+                {rights.has('edit') && isSmall && (
                   <IconButton
                     icon="edit"
                     label={`Edit ${what}`}
