@@ -37,8 +37,8 @@ const TITLES: Partial<Record<CommandGroup, string>> = {
 };
 
 const MODULE_SECTIONS: Record<BuiltInModuleName, { title: string; guide: string }> = {
-  json: { title: 'JSON', guide: 'modules.md#json' },
-  bloom: { title: 'Bloom filters', guide: 'modules.md#bloom' },
+  json: { title: 'JSON', guide: 'json.md' },
+  bloom: { title: 'Bloom filters', guide: 'bloom.md' },
   search: { title: 'Search', guide: 'search.md' },
   timeseries: { title: 'Time series', guide: 'timeseries.md' },
   sketches: { title: 'Sketches', guide: 'sketches.md' },
