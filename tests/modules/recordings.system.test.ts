@@ -44,9 +44,15 @@ interface Exception {
   readonly steps: number;
 }
 
+const DOCS = { reason: 'we also give summaries and arguments', request: /^COMMAND DOCS/ };
+
 const EXCEPTIONS: Readonly<Record<string, readonly Exception[]>> = {
-  bloom: [{ reason: 'MEMORY USAGE is our own memory', request: /^MEMORY USAGE/, steps: 1 }],
+  bloom: [
+    { reason: 'MEMORY USAGE is our own memory', request: /^MEMORY USAGE/, steps: 1 },
+    { ...DOCS, steps: 1 },
+  ],
   json: [
+    { ...DOCS, steps: 2 },
     { reason: 'MEMORY USAGE is our own memory', request: /^MEMORY USAGE/, steps: 7 },
     {
       reason: 'we also have JSON.MERGE',

@@ -33,6 +33,7 @@ const EXCEPTIONS: readonly Exception[] = [
   { reason: 'the query *', request: /^FT.\w+ i \(?\*\)?( L|$)/, steps: 4 },
   { reason: 'DD', request: /^FT.DROPINDEX (\S+ DD|\xc3\xa9 x( DD)?)$/, steps: 3 },
   { reason: 'more commands', request: /^FT.(ALIASADD|EXPLAIN|PROFILE)/, steps: 3 },
+  { reason: 'summaries and arguments', request: /^COMMAND DOCS/, steps: 1 },
   { reason: 'no FT.INTERNAL_UPDATE', request: /^COMMAND INFO .*internal_update/, steps: 1 },
   {
     reason: 'a manual clock ends the backfill',
