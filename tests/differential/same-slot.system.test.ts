@@ -77,7 +77,10 @@ async function compare(t: Test, version: string, mayCallsCross: boolean) {
       ...some(1, () => ['WATCH', key(), ...some(1, key)]),
       ...some(1, command),
       ['MULTI'],
-      ...some(3, () => oneOf(random, [command, command, script])()),
+      ...some(2, command),
+      // In Valkey, the commands of one script change the slot that the next script is bound to.
+      ...some(1, script),
+      ...some(1, command),
       ['EXEC'],
     ],
   ];

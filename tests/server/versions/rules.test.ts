@@ -35,6 +35,9 @@ t.test('require-same-slot', async (t) => {
     counted(),
     commands.map((command) => [command, 1]),
   );
+  const bound = `EVAL "#!lua\nreturn redis.call('EXISTS', 'b')" 0`;
+  t.match(`${await run(`MULTI; EVAL "redis.call('PING')" 1 a; ${bound}; EXEC`)}`, /same slot/);
+  t.equal(await run(bound), 0);
   t.equal(await run('CONFIG SET require-same-slot no; MSET a 1 b 2'), 'OK');
   t.match(await run('GET a; CONFIG SET require-same-slot yes; MGET a b'), /^-CROSSSLOT/);
 });
