@@ -1,7 +1,7 @@
 /**
  * The reply writer: one method per RESP type. Single values are in reply-values.ts; this file adds the headers of
  * arrays, maps and sets, whose elements follow. These two files choose the RESP2 or RESP3 encoding of each
- * type. A command tests the version itself only where the shape of its reply differs.
+ * type. A command tests the version itself where the shape of its reply differs.
  */
 
 import { moveBytes } from './bytes/native-copy.js';

@@ -9,6 +9,7 @@ import { kept, startServer } from '../helpers/library.js';
 import { ROOT } from '../helpers/packed.js';
 import { freePort, freePorts } from '../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../helpers/program.js';
+import { project, VALKEY_TS } from '../helpers/project.js';
 
 /** Keys expire on the first day of 2100. The clock stands a second before. */
 const clock = () => new ManualClock(Date.UTC(2100, 0) - 1000);
@@ -187,3 +188,23 @@ for (const [release, name, request, reply] of AT_THE_EDGE) {
     t.strictSame(await redis.call(...request), reply);
   });
 }
+
+t.test('valkey-ts.config.json of 0.5.0', async (t) => {
+  const name = 'valkey-ts.config.json';
+  const { run } = project(t, { [name]: readFileSync(join(copyOf(t, '0.5.0'), name), 'utf8') });
+  const program = `const { ask } = require('./ask.cjs');
+    const cache = { host: 'cache', port: 6380 };
+    Promise.all([
+      ask(cache, 'GET', 'greeting'), ask(cache, 'JSON.SET', 'j', '$', '1'), ask(cache, 'AUTH', 'reader', 'secret'),
+      ask(cache, 'CONFIG', 'GET', 'emulate'), ask(cache, 'MGET', 'a', 'b'), ask({ port: 7000 }, 'CLUSTER', 'COUNTKEYSINSLOT', '0'),
+    ]).then((replies) => console.log(replies.map((reply) => reply.split(' ')[0]).join(' ')));`;
+  for (const start of [
+    [...VALKEY_TS, 'exec', '--', process.execPath],
+    [process.execPath, '-r', 'valkey-ts/register'],
+  ]) {
+    t.matchStrict(await run([...start, '-e', program]), {
+      code: 0,
+      stdout: /^hello \+OK \+OK valkey@8.1 -CROSSSLOT :0\n$/,
+    });
+  }
+});
