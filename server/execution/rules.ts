@@ -5,7 +5,6 @@
 import { RequestArguments } from '../../datatypes/command/arguments.js';
 import type { Command } from '../../datatypes/command/command.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
-import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { CROSS_SLOT } from '../../protocol/refusals/cluster.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { SCRIPT_UNKNOWN_COMMAND, undeclaredKey } from '../../protocol/refusals/scripts.js';
@@ -139,10 +138,10 @@ export class ProductionRules {
   /** The error for a command of a script that uses a key which the script was not given; otherwise null. */
   refuseUndeclared(run: RunningScript, { entry, request }: QueuedRequest): Refusal | null {
     if (!this.values.requireDeclaredKeys || !mayHaveKeys(entry.command)) return null;
-    run.declaredKeys ??= declaredKeysOf(run.request);
-    const words = Object.assign(new RequestArguments(), { request });
+    run.declaredKeys ??= declaredKeysOf(argumentsOf(run.request));
+    const words = argumentsOf(request);
     for (const { flags, index } of findKeys(entry.command, words) ?? []) {
-      const key = textOf(request, index);
+      const key = words.text(index);
       if (flags.includes('not_key') || run.declaredKeys.has(key)) continue;
       this.report(titleOf(entry, true), UNDECLARED);
       return undeclaredKey(key);
@@ -183,13 +182,11 @@ function titleOf({ fullName }: CommandEntry, isFromScript = false): string {
   return `${fullName.toUpperCase().replace('|', ' ')}${isFromScript ? ' in a script' : ''}`;
 }
 
-function textOf({ bytes, ends, starts }: Request, i: number): string {
-  return toLatin1(bytes, starts[i] as number, ends[i] as number);
+function argumentsOf(request: Request): RequestArguments {
+  return Object.assign(new RequestArguments(), { request });
 }
 
 /** The keys of an EVAL or FCALL. The script has the same strings in a table, which counts towards its limits. */
-function declaredKeysOf(request: Request): Set<string> {
-  const { bytes, ends, starts } = request;
-  const length = parseSafeInteger(bytes, starts[2] as number, ends[2] as number);
-  return new Set(Array.from({ length }, (_, i) => textOf(request, 3 + i)));
+function declaredKeysOf(words: RequestArguments): Set<string> {
+  return new Set(Array.from({ length: words.int(2) }, (_, i) => words.text(3 + i)));
 }
