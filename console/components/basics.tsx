@@ -122,6 +122,16 @@ export function Scroller(props: { label: string; class: string; children: Childr
   );
 }
 
+/** A page that scrolls as a whole. It may have no control to focus, so it takes the focus itself. */
+export function Page({ title, children }: { title: string; children: Children }) {
+  return (
+    <main class="page" tabIndex={0}>
+      <h1 class="unseen">{title}</h1>
+      {children}
+    </main>
+  );
+}
+
 /** A share from 0 to 1, beside a text that states it. */
 export function Bar({ share }: { share: number }) {
   return (

@@ -1,6 +1,6 @@
 /** The Nodes page: primaries with their replicas, and the slots of a cluster. */
 import { SLOT_COUNT } from '../../datatypes/store/slots/slots.js';
-import { Badge, Card, Empty, Problem } from '../components/basics.js';
+import { Badge, Card, Empty, Page, Problem } from '../components/basics.js';
 import { useLoad } from '../components/hooks.js';
 import type { ServerNode, Session } from '../connection/session.js';
 import { type Member, type NodeGroup, readTopology } from '../connection/topology.js';
@@ -19,8 +19,7 @@ export function Nodes({
   const { error, value: groups } = useLoad(() => readTopology(session), [session], 1000);
   const isCluster = session.mode === 'cluster';
   return (
-    <main class="page">
-      <h1 class="unseen">Nodes</h1>
+    <Page title="Nodes">
       <Problem error={error} />
       {groups && isCluster && <Slots groups={groups} />}
       {groups?.length === 0 && (
@@ -51,7 +50,7 @@ export function Nodes({
           </Card>
         ))}
       </div>
-    </main>
+    </Page>
   );
 }
 

@@ -1,7 +1,7 @@
 /** The Overview page: the state of one server, its load, and its commands. */
 import { useState } from 'preact/hooks';
 import { type InfoFields, infoRecords } from '../../protocol/info-fields.js';
-import { Bar, Card, Empty, Facts, Problem, Table } from '../components/basics.js';
+import { Bar, Card, Empty, Facts, Page, Problem, Table } from '../components/basics.js';
 import { Chart } from '../components/chart.js';
 import { hasCode } from '../connection/connection.js';
 import { count, counted, duration, micros, NONE, percent, short, size } from '../data/format.js';
@@ -12,8 +12,7 @@ export function Overview({ error, samples }: { error: Error | undefined; samples
   const { info, points } = samples;
   const hasData = info?.has('used_memory');
   return (
-    <main class="page">
-      <h1 class="unseen">Overview</h1>
+    <Page title="Overview">
       <Problem error={error} />
       {hasCode(error, 'NOPERM') && (
         <Empty title="The overview needs INFO">The other pages show what this user may see.</Empty>
@@ -32,7 +31,7 @@ export function Overview({ error, samples }: { error: Error | undefined; samples
           {hasData && <Commands rows={samples.commands} />}
         </>
       )}
-    </main>
+    </Page>
   );
 }
 

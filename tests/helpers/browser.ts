@@ -81,7 +81,19 @@ export async function enter(page: Page, line: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
-/** What axe finds wrong with the page as it is, and whether it is wider than its window. */
+/**
+ * The regions that may scroll, and that the keyboard cannot reach. axe reports one only while it overflows, which
+ * depends on the data that has arrived.
+ */
+const UNREACHABLE_REGIONS = `{
+  const isTabStop = (one) => one.tabIndex >= 0 && !one.disabled;
+  [...document.querySelectorAll('body :not(:empty)')]
+    .filter((one) => /auto|scroll/.test(getComputedStyle(one).overflow))
+    .filter((one) => ![one, ...one.querySelectorAll('*')].some(isTabStop))
+    .map((one) => one.cloneNode().outerHTML);
+}`;
+
+/** What axe finds wrong with the page, what the keyboard cannot scroll, and whether it is wider than its window. */
 export async function findings(page: Page): Promise<string[]> {
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
   const { violations } = await page.evaluate<axe.AxeResults>(
@@ -90,10 +102,12 @@ export async function findings(page: Page): Promise<string[]> {
   const isWide = await page.evaluate(
     "[document.documentElement, document.querySelector('main')].some((one) => one.scrollWidth > innerWidth)",
   );
+  const unreachable = await page.evaluate<string[]>(UNREACHABLE_REGIONS);
   return [
     ...violations.map(
       ({ id, nodes: [{ html, failureSummary }] }) => `${id}: ${html} ${failureSummary}`,
     ),
+    ...unreachable.map((html) => `the keyboard cannot scroll ${html}`),
     ...(isWide ? ['it is wider than its window'] : []),
   ];
 }

@@ -1,6 +1,6 @@
 /** The Activity page: what keeps a server busy. */
 
-import { Tabs } from '../../components/basics.js';
+import { Page, Tabs } from '../../components/basics.js';
 import type { LiveKeys } from '../../connection/live-keys.js';
 import type { ServerNode } from '../../connection/session.js';
 import { Clients } from './clients.js';
@@ -25,14 +25,13 @@ export function ActivityPage(props: {
   const { keys, node, route } = props;
   const tab = Object.keys(TABS).find((id) => id === route[0]) ?? 'hot';
   return (
-    <main class="page">
-      <h1 class="unseen">Activity</h1>
+    <Page title="Activity">
       <Tabs label="Activity views" tabs={TABS} current={tab} base={['activity']} />
       {tab === 'hot' && <HotKeys node={node} />}
       {tab === 'largest' && <LargestKeys source={keys} />}
       {tab === 'slow' && <CommandLog node={node} />}
       {tab === 'clients' && <Clients node={node} />}
       {tab === 'live' && <Live node={node} />}
-    </main>
+    </Page>
   );
 }

@@ -1,7 +1,7 @@
 /** The Keys page: the tree beside the selected key. */
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { Bar, Empty, KeyLink, Problem } from '../../components/basics.js';
+import { Bar, Empty, KeyLink, Problem, Scroller } from '../../components/basics.js';
 import { DatabaseChoice } from '../../components/database-choice.js';
 import { FilterInput } from '../../components/filter-input.js';
 import { FormDialog } from '../../components/form-dialog.js';
@@ -102,7 +102,7 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
           <NoKeys scan={scan} onCreate={rights?.has('add') ? open('new') : undefined} />
         )}
       </div>
-      <div class="detail">
+      <Scroller label="Selected key" class="detail">
         {selected === undefined ? (
           <Empty title="No key selected">Choose one in the tree to see its value.</Empty>
         ) : (
@@ -112,7 +112,7 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
             name={selected}
           />
         )}
-      </div>
+      </Scroller>
       {shownDialog === 'new' && <NewKey create={create} onClose={() => setDialog(null)} />}
       {shownDialog === 'delete' && live && (
         <DeleteKeys

@@ -1,7 +1,7 @@
 /** What happened in a test, in order, beside the details of one event. */
 import { Fragment } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { Bytes, Empty, Facts, KeyLink, TypeTag } from '../../components/basics.js';
+import { Bytes, Empty, Facts, KeyLink, Scroller, TypeTag } from '../../components/basics.js';
 import { moveFocus } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
 import type { RecordedKeys } from '../../connection/recorded-keys.js';
@@ -60,7 +60,7 @@ export function Timeline({ keys, report }: TimelineProps) {
           <Events report={report} events={matching} selected={shown} onSelect={setSelected} />
         )}
       </div>
-      <div class="detail">
+      <Scroller label="Selected event" class="detail">
         {shown && (
           <Details
             report={report}
@@ -70,7 +70,7 @@ export function Timeline({ keys, report }: TimelineProps) {
             onBack={() => setSelected(null)}
           />
         )}
-      </div>
+      </Scroller>
     </div>
   );
 }

@@ -1,6 +1,15 @@
 /** The Search page: the indexes of a database beside one of them. */
 
-import { Badge, Bytes, Empty, Facts, Problem, Table } from '../../components/basics.js';
+import {
+  Badge,
+  Bytes,
+  Empty,
+  Facts,
+  Page,
+  Problem,
+  Scroller,
+  Table,
+} from '../../components/basics.js';
 import { DatabaseChoice } from '../../components/database-choice.js';
 import { linkTo, useLoad } from '../../components/hooks.js';
 import { Icon, IconButton } from '../../components/icons.js';
@@ -34,12 +43,11 @@ export function SearchPage({ db, isCluster, keys, node, revision, selected }: Se
   const name = selected ?? names.value?.[0];
   if (isUnknown(names.error)) {
     return (
-      <main class="page">
-        <h1 class="unseen">Search</h1>
+      <Page title="Search">
         <Empty title="This server has no search module">
           Start it with --bundle, or with loadmodule search.
         </Empty>
-      </main>
+      </Page>
     );
   }
   return (
@@ -75,11 +83,11 @@ export function SearchPage({ db, isCluster, keys, node, revision, selected }: Se
           ))}
         </nav>
       </div>
-      <div class="detail">
+      <Scroller label="Selected index" class="detail">
         {name !== undefined && (
           <IndexView key={`${db} ${name}`} {...{ db, isCluster, name, node, revision }} />
         )}
-      </div>
+      </Scroller>
     </main>
   );
 }
