@@ -38,6 +38,7 @@ t.test('require-same-slot', async (t) => {
   const bound = `EVAL "#!lua\nreturn redis.call('EXISTS', 'b')" 0`;
   t.match(`${await run(`MULTI; EVAL "redis.call('PING')" 1 a; ${bound}; EXEC`)}`, /same slot/);
   t.equal(await run(bound), 0);
+  t.match(await run('EVAL "#!lua flags=no-cluster\nreturn 1" 0'), /^-ERR .*'no-cluster' flag/);
   t.equal(await run('CONFIG SET require-same-slot no; MSET a 1 b 2'), 'OK');
   t.match(await run('GET a; CONFIG SET require-same-slot yes; MGET a b'), /^-CROSSSLOT/);
 });
@@ -82,6 +83,13 @@ t.test('disabled-commands', async (t) => {
     ['GET', 1],
     ['CONFIG SET', 1],
   ]);
+});
+
+t.test('COMMAND follows a change of disabled-commands', async (t) => {
+  const { run } = await start(t, { 'disabled-commands': 'get' });
+  const listed = 'COMMAND LIST FILTERBY PATTERN [gs]et';
+  t.strictSame(await run(listed), ['set']);
+  t.strictSame(await run(`CONFIG SET disabled-commands set; ${listed}`), ['get']);
 });
 
 t.test('an invalid name is an error', async (t) => {
