@@ -1,5 +1,5 @@
 /** No acknowledged write is lost, whichever disk call of an operation fails. */
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { encodeRequest } from '../../../protocol/request-writer.js';
@@ -106,6 +106,55 @@ for (const [name, operation] of Object.entries(OPERATIONS)) {
       t.equal(await ask(machine, 'get k'), 'v', `step ${step}`);
       machine.kill();
     }
+  });
+}
+
+/** A replica that has saved the key `old`, then loads the key `new` from a full sync whose file it cannot rename. */
+async function replicaAfterFailedRename(scene: Scene, settings: Record<string, string>) {
+  const primary = await scene.server();
+  await ask(primary, 'set new 1');
+  const replica = await scene.server(settings);
+  await ask(replica, 'set old 1', 'save');
+  const { disk } = replica;
+  const rename = disk.rename.bind(disk);
+  disk.rename = (from, to) => {
+    if (to === join(replica.folder, 'dump.rdb')) disk.fail(0, 1);
+    rename(from, to);
+  };
+  await ask(replica, `replicaof ${primary.host} ${PORT}`);
+  await scene.inSync(primary, replica);
+  disk.rename = rename;
+  return { primary, replica };
+}
+
+t.test('a replica serves a full sync that it cannot rename, and keeps its old file', async (t) => {
+  const scene = new Scene(t);
+  const { primary, replica } = await replicaAfterFailedRename(scene, { save: '' });
+  t.equal(scene.count('Failed trying to rename the temp DB into dump.rdb'), 1);
+  t.strictSame(await ask(replica, 'keys *'), ['new']);
+  t.strictSame(readdirSync(replica.folder), ['dump.rdb'], 'the temporary file is deleted');
+  t.equal(primary.server.replication.syncs.full, 1);
+
+  await ask(primary, 'config set repl-diskless-sync-delay 5');
+  await scene.crash(replica);
+  t.strictSame(await ask(replica, 'keys *'), ['old']);
+  await scene.inSync(primary, replica);
+  t.strictSame(await ask(replica, 'keys *'), ['new']);
+});
+
+for (const [name, settings] of Object.entries({
+  'an AOF rewrite': AOF,
+  'the next save': { save: '60 1' },
+})) {
+  t.test(`${name} stores a full sync that the replica could not rename`, async (t) => {
+    const scene = new Scene(t);
+    const { primary, replica } = await replicaAfterFailedRename(scene, settings);
+    t.equal(scene.count('Failed trying to rename the temp DB'), 1);
+    primary.kill();
+    await scene.timeline.advance(62_000);
+    await scene.idle(replica);
+    await scene.crash(replica);
+    t.strictSame(await ask(replica, 'keys *'), ['new']);
   });
 }
 
