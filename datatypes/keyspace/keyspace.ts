@@ -118,7 +118,12 @@ export class Keyspace {
     this.accessClock = new AccessClock(parts.clock, parts.random);
     this.databases = Array.from({ length: parts.databaseCount }, (_, id) => new Database(this, id));
     this.schedule = parts.schedule ?? ((delayMs, task) => parts.clock.after(delayMs, task));
-    this.lazyFree = new LazyFree(parts.clock, this.schedule, (ref) => this.releaseEntry(ref));
+    this.lazyFree = new LazyFree(
+      parts.clock,
+      this.schedule,
+      (ref) => this.releaseEntry(ref),
+      () => arena.usedBytes + arena.outsideBytes + arena.bufferBytes,
+    );
     this.activeExpiry = new ActiveExpiry(this, parts.activeExpireEffort ?? (() => 1));
   }
 
@@ -252,7 +257,7 @@ export class Keyspace {
       arena.release(head);
       return;
     }
-    const collection = collections.peek(type, head);
+    const collection = collections.peekToFree(type, head);
     if (collection.size <= MAX_FREED_AT_ONCE) collection.free();
     else {
       const freed = collections.open(type, head);

@@ -4,6 +4,10 @@
  * Freeing a database of millions of keys at once would block all clients. Instead its table is detached in constant
  * time and queued here. The queue is processed in slices, between which clients are served. The first slice
  * follows at once and is longer: a small database is gone, and its memory free, when FLUSHALL replies.
+ *
+ * Timers may run rarely or never: during an AOF replay, in a loop of in-process calls, or with a manual clock. So each
+ * slice, and each call that queues more, first frees as much as was allocated since the queue was last empty. Writing
+ * thus pays for freeing, while deleting several large values in a row still does not block.
  */
 import Denque from 'denque';
 import type { Clock, Timer } from '../clock.js';
@@ -26,6 +30,10 @@ const FIRST_SLICE_MS = 2;
 const TIME_SHARE = 1 / 3;
 /** Limits a slice when the clock is a ManualClock, which stands still. */
 const SLICE_STEPS = 16;
+/** By how much memory usage may grow while there is something to free. */
+const MAX_GROWTH_BYTES = 16 * 1024 * 1024;
+/** Jobs are objects on V8's heap. From this many on, each new one first runs a slice. */
+const MANY_JOBS = 64;
 
 export class LazyFree {
   /** Number of objects still to be freed. */
@@ -37,8 +45,18 @@ export class LazyFree {
   private readonly schedule: Schedule;
   private readonly jobs = new Denque<Job>();
   private timer: Timer | null = null;
+  private readonly usedBytes: () => number;
+  /** The memory usage above which queued objects are freed immediately. */
+  private maxUsedBytes = 0;
+  private isInStep = false;
 
-  constructor(clock: Clock, schedule: Schedule, releaseEntry: (ref: Ref) => void) {
+  constructor(
+    clock: Clock,
+    schedule: Schedule,
+    releaseEntry: (ref: Ref) => void,
+    usedBytes = (): number => 0,
+  ) {
+    this.usedBytes = usedBytes;
     this.clock = clock;
     this.releaseEntry = releaseEntry;
     this.schedule = schedule;
@@ -82,15 +100,27 @@ export class LazyFree {
 
   private add(step: FreeStep, left: () => number): void {
     const objects = left();
-    this.jobs.push({ step, left, objects });
+    // The values of a flushed table are freed before its next keys, so that their jobs do not accumulate.
+    if (this.isInStep) this.jobs.unshift({ step, left, objects });
+    else {
+      this.catchUp();
+      for (let i = 0; i < SLICE_STEPS && this.jobs.length >= MANY_JOBS; i++) this.step();
+      if (this.jobs.isEmpty()) this.maxUsedBytes = this.usedBytes() + MAX_GROWTH_BYTES;
+      this.jobs.push({ step, left, objects });
+    }
     this.pendingObjects += objects;
     this.scheduleSlice();
+  }
+
+  private catchUp(): void {
+    while (this.jobs.length > 0 && this.usedBytes() > this.maxUsedBytes) this.step();
   }
 
   private scheduleSlice(): void {
     const { clock, schedule } = this;
     this.timer ??= scheduleSlice({ clock, schedule }, TIME_SHARE, (durationMs) => {
       this.timer = null;
+      this.catchUp();
       if (this.slice(durationMs, (SLICE_STEPS * durationMs) / SLICE_MS)) this.scheduleSlice();
     });
   }
@@ -98,12 +128,19 @@ export class LazyFree {
   private step(): void {
     const job = this.jobs.peekFront();
     if (job === undefined) return;
-    const done = job.step();
+    const { length } = this.jobs;
+    let done: boolean;
+    this.isInStep = true;
+    try {
+      done = job.step();
+    } finally {
+      this.isInStep = false;
+    }
     const left = done ? 0 : job.left();
     const freed = job.objects - left;
     job.objects = left;
     this.pendingObjects -= freed;
     this.freedObjects += freed;
-    if (done) this.jobs.shift();
+    if (done) this.jobs.removeOne(this.jobs.length - length);
   }
 }

@@ -111,6 +111,7 @@ export class Collections {
   private readonly classes: CollectionClass<Collection>[] = [];
   /** By type, an object for work that ends before another collection of the type is opened. */
   private readonly shared: Collection[] = [];
+  private readonly freed: Collection[] = [];
 
   constructor(memory: CollectionMemory) {
     this.memory = memory;
@@ -131,5 +132,11 @@ export class Collections {
   peek(type: Type, head: Ref): Collection {
     this.shared[type] ??= new this.classes[type]!(this.memory);
     return this.shared[type].open(head);
+  }
+
+  /** As `peek`, with other objects: a command that deletes one value may free others, while it uses `peek`. @internal */
+  peekToFree(type: Type, head: Ref): Collection {
+    this.freed[type] ??= new this.classes[type]!(this.memory);
+    return this.freed[type].open(head);
   }
 }
