@@ -8,11 +8,13 @@
  *
  * Copies and snapshots share blocks, which are copied on write.
  */
+
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { Collection, filled } from '../datatypes/store/collection.js';
 import type { ValueType } from '../persistence/values/module.js';
 import { zeroBytes } from '../protocol/bytes/native-copy.js';
+import { incrementalLoad } from './incremental-load.js';
 
 const Head = { count: 4, table: 8, memory: 16, numbers: 24 } as const;
 const Block = { length: 4, bytes: 8 } as const;
@@ -254,15 +256,18 @@ export function blockType<Value extends BlockValue & { isValid(): boolean }>(
         yield;
       }
     },
-    load(keyspace, reader, from) {
+    load: incrementalLoad(collection, function* (value, reader, from) {
       if (from !== version) throw new RangeError(`its version is ${from}, not ${version}`);
-      return filled(new collection(keyspace).create(), (value) => {
-        for (let i = 0; i < value.numberCount; i++) value.setNumber(i, reader.double());
-        if (derive) value.insert(0, 0);
-        while (reader.remaining > 0) value.insert(value.blockCount, reader.string());
-        if (!value.isValid()) throw new RangeError('it is not valid');
-        derive?.(value);
-      });
-    },
+      yield* reader.waitFor(value.numberCount);
+      for (let i = 0; i < value.numberCount; i++) value.setNumber(i, reader.double());
+      if (derive) value.insert(0, 0);
+      const appendBlock = (length: number): Uint8Array => {
+        value.insert(value.blockCount, length);
+        return value.write(value.blockCount - 1, Uint8Array);
+      };
+      while (yield* reader.stringInto(appendBlock));
+      if (!value.isValid()) throw new RangeError('it is not valid');
+      derive?.(value);
+    }),
   };
 }

@@ -24,6 +24,7 @@ export type { Arena, Ref } from '../datatypes/store/arena.js';
 export { Collection, filled } from '../datatypes/store/collection.js';
 export type { IndexTerm } from '../datatypes/store/records/term-index.js';
 export type { ModuleReader, ModuleWriter } from '../persistence/rdb/modules.js';
+export type { Reading } from '../persistence/rdb/reading.js';
 export type { AofRequests } from '../persistence/values/aof-requests.js';
 export type {
   AuxiliaryData,
@@ -50,6 +51,7 @@ export {
 } from '../protocol/spec.js';
 export { BlockValue, blockType } from './block-value.js';
 export { type EncodedType, type EncodedTypeOptions, encodedType } from './encoded-type.js';
+export { incrementalLoad } from './incremental-load.js';
 export {
   addKey,
   addValue,

@@ -30,6 +30,7 @@ import {
   withOlderFooter,
 } from './rdb/dump-payload.js';
 import { RdbReader } from './rdb/reader.js';
+import { readNow } from './rdb/reading.js';
 import { RdbWriter } from './rdb/writer.js';
 import { compressorOf, formatOf, readerFor } from './values/formats.js';
 import { LACKED_TYPES } from './values/redis.js';
@@ -213,7 +214,8 @@ export function entryOfPayload(
   };
   // As in Valkey, a truncated value may continue into the footer.
   const reader = keyspace.singleton(RdbReader).point(payload, 1, payload.length);
-  const ref = read === undefined ? NONE : read(keyspace, reader, target);
+  const result = read === undefined ? NONE : read(keyspace, reader, target);
+  const ref = typeof result === 'number' ? result : readNow(result, NONE);
   if (ref === NONE) {
     const damage = corruptionOf(type, reader);
     if (damage !== null) {

@@ -92,7 +92,7 @@ export class RdbFile {
     });
   }
 
-  /** Fills all of `into` if it can: the loader reads a value from its start each time that it gets more of it. */
+  /** Fills as much of `into` as it can. Returns the number of bytes. */
   private decode(into: Uint8Array): number {
     let count = 0;
     while (count < into.length && (this.decoded.length > 0 || this.decodeBlock())) {

@@ -2,15 +2,15 @@
  * Loads an RDB file or stream into the databases. The bytes arrive in pieces.
  *
  * Only a window of the file is in memory. A part (a key with its value, an auxiliary field, an opcode) is read once
- * it is complete; until then the window keeps its bytes, and grows if it must. So memory is limited by the largest
- * value, and a wrong length in a damaged file costs no memory.
+ * it is complete, except that collections and long strings are read as their bytes arrive: see `rdb/reading.ts`. The
+ * window grows beyond its usual size only while a single element does not fit.
  */
 
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { NEVER } from '../datatypes/store/entry.js';
-import { copied, NO_BYTES } from '../protocol/bytes/byte-views.js';
+import { copied, NO_BYTES, withView } from '../protocol/bytes/byte-views.js';
 import { toLatin1 } from '../protocol/bytes/bytes.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
@@ -23,6 +23,7 @@ import {
 import { RDB_MODULE_1 } from './rdb/modules.js';
 import { CHECKSUM_SINCE, HEAD_BYTES, MAGIC, OLD_MAGIC, Opcode } from './rdb/opcodes.js';
 import { RdbReader } from './rdb/reader.js';
+import type { Reading } from './rdb/reading.js';
 import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
 import { readerFor } from './values/formats.js';
@@ -86,11 +87,22 @@ export interface LoadOptions {
   readonly replaces: boolean;
 }
 
-/** The window starts small, as most files of tests are. It grows with the file to its usual size, and for long values. */
+/** The window starts small, as most files of tests are. It grows with the file to its usual size, and for long elements. */
 const FIRST_WINDOW_BYTES = 32 * 1024;
 const USUAL_WINDOW_BYTES = 1024 * 1024;
 /** The least size of a key with its value in a file, approximately. */
 const MIN_BYTES_PER_KEY = 8;
+
+const newWindow = (bytes: number): Uint8Array => withView(Buffer.allocUnsafeSlow(bytes));
+
+type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
+
+/** A part that has begun, and waits for more bytes. */
+interface SuspendedPart {
+  readonly reading: Reading<void>;
+  /** Where it begins in the file. */
+  readonly offset: number;
+}
 
 export class RdbLoader {
   keysLoaded = 0;
@@ -107,7 +119,7 @@ export class RdbLoader {
   private readonly options: LoadOptions;
   private readonly reader = new RdbReader();
   private readonly crc: Crc64 | null;
-  private window = new Uint8Array(FIRST_WINDOW_BYTES);
+  private window = newWindow(FIRST_WINDOW_BYTES);
   /** The unread bytes are `window[from, to)`; the checksum covers `window[0, checksummed)`. */
   private from = 0;
   private to = 0;
@@ -117,7 +129,9 @@ export class RdbLoader {
   private version = 0;
   private readonly databases: readonly Database[];
   private database: Database;
-  private isEnded = false;
+  private suspended: SuspendedPart | null = null;
+  /** The number of bytes that must arrive before reading can continue. */
+  private missingBytes = 0;
 
   /** Expire time and access data for the next key. */
   private expireAtMs = NO_EXPIRY;
@@ -135,9 +149,12 @@ export class RdbLoader {
   room(): Uint8Array {
     if (this.from > 0) this.compact();
     const { length } = this.window;
-    const isOutgrown = length < USUAL_WINDOW_BYTES && length <= this.bytesTaken;
-    if (isOutgrown || this.to === length) this.widen();
-    return this.window.subarray(this.to);
+    const needed = this.to + this.missingBytes;
+    if (this.to === length) {
+      // A length is trusted only if the rest of the file is known to be that long.
+      this.resize(this.bytesLeft === Infinity ? 2 * length : Math.max(2 * length, needed + length));
+    } else if (length < USUAL_WINDOW_BYTES && length <= this.bytesTaken) this.resize(2 * length);
+    return this.window.subarray(this.to, this.to + USUAL_WINDOW_BYTES);
   }
 
   /** Reads all parts that are complete, after `count` bytes were written to `room()`. @throws {RdbFailure} */
@@ -145,13 +162,19 @@ export class RdbLoader {
     this.to += count;
     this.bytesTaken += count;
     this.bytesLeft -= count;
-    this.readParts();
+    this.missingBytes -= count;
+    if (this.missingBytes <= 0) this.readParts();
   }
 
   /** Ends the input. @throws {RdbFailure} When the file is incomplete. */
   finish(): void {
-    this.isEnded = true;
+    this.bytesLeft = 0;
     if (!this.isDone) this.readParts();
+  }
+
+  /** Frees the value that was being read. Must be called if a load stops before it is done or has failed. */
+  abandon(): void {
+    this.suspended?.reading.return();
   }
 
   /** Whether the version of the file is supported. */
@@ -161,7 +184,7 @@ export class RdbLoader {
 
   /** The offset in the file of the part that is read next. */
   get partOffset(): number {
-    return this.offset + this.from;
+    return this.suspended?.offset ?? this.offset + this.from;
   }
 
   /** Bytes received after the end of the RDB contents. */
@@ -171,18 +194,32 @@ export class RdbLoader {
 
   private readParts(): void {
     const { reader } = this;
+    reader.bytesToCome = Math.max(0, this.bytesLeft);
     while (!this.isDone) {
       reader.point(this.window, this.from, this.to);
-      if (this.version === 0) this.readHead();
+      if (this.suspended !== null) this.advance(this.suspended.reading);
+      else if (this.version === 0) this.readHead();
       else this.readPart();
-      if (reader.failed) {
-        const { missingBytes } = reader;
-        if (missingBytes > 0 && missingBytes <= this.bytesLeft && !this.isEnded) return;
-        if (missingBytes === 0 && reader.reason !== null) throw this.damaged(reader.reason);
-        throw this.damaged('Unexpected EOF reading RDB file', true);
-      }
+      if (reader.failed) return this.awaitBytes();
       this.from = reader.at;
     }
+  }
+
+  /** Called when the reader has failed. @throws {RdbFailure} Unless more bytes may help. */
+  private awaitBytes(): void {
+    const { missingBytes, reason } = this.reader;
+    this.missingBytes = missingBytes;
+    if (missingBytes > 0 && missingBytes <= this.bytesLeft) return;
+    this.abandon();
+    if (missingBytes === 0 && reason !== null) throw this.damaged(reason);
+    throw this.truncated();
+  }
+
+  /** Runs a reading as far as the bytes allow. */
+  private advance(reading: Reading<void>): void {
+    const step = reading.next();
+    this.suspended = step.done ? null : { reading, offset: this.partOffset };
+    if (!step.done) this.from = step.value;
   }
 
   /** Moves the unread bytes to the start of the window. */
@@ -195,10 +232,10 @@ export class RdbLoader {
     this.checksummed = 0;
   }
 
-  private widen(): void {
-    const wider = new Uint8Array(this.window.length * 2);
-    wider.set(this.window);
-    this.window = wider;
+  private resize(bytes: number): void {
+    const next = newWindow(bytes);
+    next.set(this.window.subarray(0, this.to));
+    this.window = next;
   }
 
   /** Adds the window up to `end` to the checksum. */
@@ -210,6 +247,10 @@ export class RdbLoader {
   private damaged(reason: string, isTruncated = false): RdbFailure {
     const message = `Internal error in RDB reading offset ${this.partOffset} -> ${reason}`;
     return new RdbFailure(message, { isTruncated });
+  }
+
+  private truncated(): RdbFailure {
+    return this.damaged('Unexpected EOF reading RDB file', true);
   }
 
   /** The error for a damaged value. Its offset is that of the type byte. */
@@ -279,7 +320,7 @@ export class RdbLoader {
       case Opcode.functionPreview:
         throw this.damaged('Pre-release function format not supported.');
       case Opcode.moduleAux:
-        return this.readModuleAux();
+        return this.advance(this.readModuleAux());
       case Opcode.end:
         return this.readEnd();
       default:
@@ -342,9 +383,9 @@ export class RdbLoader {
       throw new RdbFailure(`Failed loading library, ${refusal}`, { isIncompatible: true });
   }
 
-  private readModuleAux(): void {
+  private *readModuleAux(): Reading<void> {
     const { auxiliaryLoads, keyspace } = this.options;
-    const reason = keyspace
+    const reason = yield* keyspace
       .singleton(ModuleFormats)
       .readAuxiliarySection(this.reader, keyspace.heap, auxiliaryLoads);
     if (reason !== null) throw new RdbFailure(reason);
@@ -390,17 +431,47 @@ export class RdbLoader {
     const key = isView ? textBytes : copied(textBytes, textStart, textEnd);
     const keyStart = isView ? textStart : 0;
     const keyEnd = isView ? textEnd : key.length;
-    const { keyspace, dropsExpired, listener } = this.options;
-    const nowMs = keyspace.clock.now();
+    const { keyspace, dropsExpired } = this.options;
     const facts: KeyMetadata = {
       key,
       keyStart,
       keyEnd,
       expireAtMs: this.expireAtMs === NO_EXPIRY ? NEVER : Math.max(0, Number(this.expireAtMs)),
       access: this.access(),
-      dropFieldsBeforeMs: dropsExpired ? nowMs : 0,
+      dropFieldsBeforeMs: dropsExpired ? keyspace.clock.now() : 0,
     };
-    const ref = read(keyspace, reader, facts);
+    const value = read(keyspace, reader, facts);
+    if (typeof value === 'number') this.endKey(type, facts, value);
+    else this.advance(this.readValue(type, facts, value));
+  }
+
+  private *readValue(
+    type: number,
+    facts: Mutable<KeyMetadata>,
+    value: Reading<Ref>,
+  ): Reading<void> {
+    let step = value.next();
+    try {
+      for (; !step.done && this.reader.missingBytes > 0; step = value.next()) {
+        if (facts.key === this.window) {
+          facts.key = copied(facts.key, facts.keyStart, facts.keyEnd);
+          facts.keyStart = 0;
+          facts.keyEnd = facts.key.length;
+        }
+        this.reportExpiredFields(facts.key);
+        yield step.value;
+      }
+    } finally {
+      if (!step.done) value.return(NONE);
+    }
+    this.endKey(type, facts, step.done ? step.value : NONE);
+  }
+
+  /** Adds the entry to the database, or deals with the reason why there is none. */
+  private endKey(type: number, facts: KeyMetadata, ref: Ref): void {
+    const { reader } = this;
+    const { keyspace, dropsExpired, listener } = this.options;
+    const { key, keyStart, keyEnd } = facts;
     if (reader.expiredFields.length > 0 && (ref !== NONE || reader.isExpiredValue)) {
       this.reportExpiredFields(key.subarray(keyStart, keyEnd));
     }
@@ -409,10 +480,15 @@ export class RdbLoader {
       this.emptyKeys++;
       listener.emptyKey(key.subarray(keyStart, keyEnd));
     } else if (ref === NONE) {
+      if (reader.missingBytes > 0) return;
       // Like Valkey, reports a value that fails for no known reason as a truncated file.
-      if (reader.missingBytes > 0 || (reader.failed && reader.reason === null)) return;
+      if (reader.failed && reader.reason === null) throw this.truncated();
       throw this.damagedValue(type, key.subarray(keyStart, keyEnd));
-    } else if (dropsExpired && facts.expireAtMs !== NEVER && facts.expireAtMs < nowMs) {
+    } else if (
+      dropsExpired &&
+      facts.expireAtMs !== NEVER &&
+      facts.expireAtMs < keyspace.clock.now()
+    ) {
       keyspace.releaseEntry(ref);
       this.keysExpired++;
       listener.expiredKey?.(this.database, key.subarray(keyStart, keyEnd));

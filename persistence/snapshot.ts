@@ -10,7 +10,7 @@
  * Values too large to be written at once are frozen (`FrozenValue`) when the scan reaches them or a command is about
  * to change them, and written in parts. Entries that must be written meanwhile go to a second buffer, as values
  * cannot be interleaved in the file. Tables emptied by FLUSHALL or FLUSHDB are taken over, and freed when they are
- * written.
+ * written. A blocking snapshot, such as SAVE, freezes nothing: it passes each full buffer to its sink, even within a value.
  *
  * Frozen values and flushed tables occupy the arena, and evicting keys does not free them. When `maxmemory` is reached,
  * `releaseSome` therefore writes them even if the sink is full, as happens to a small entry that is about to change.
@@ -146,7 +146,7 @@ export class Snapshot implements SnapshotGuard {
   private stamp = -1;
   private readonly isInBackground: boolean;
   private done = false;
-  /** The error of `beforeChange`, for `step` to throw. */
+  /** The error of `beforeChange` or `drain`, for `step` to throw. */
   private failure: { readonly error: unknown } | null = null;
 
   /**
@@ -189,6 +189,17 @@ export class Snapshot implements SnapshotGuard {
     this.keysTotal = this.tables.reduce((sum, { owed }) => sum + owed, 0);
     this.encoder.head(facts);
     if (isInBackground) this.installGuard();
+    else this.out.drain = () => this.drain();
+  }
+
+  /** Empties the buffer within a value. An error is thrown by the next `handOver`, not into the value's writer. */
+  private drain(): void {
+    try {
+      this.handOver();
+    } catch (error) {
+      this.failure = { error };
+      this.out.rewind();
+    }
   }
 
   /** Registers the snapshot with the keyspace, which reports changes from now on. */
@@ -425,8 +436,9 @@ export class Snapshot implements SnapshotGuard {
   }
 
   /** Gives the sink what was written. @param next - The buffer for what follows. */
-  private handOver(next = this.emptyChunk()): void {
-    const bytes = this.out.takeAll(next);
+  private handOver(next?: Uint8Array): void {
+    if (this.failure !== null) throw this.failure.error;
+    const bytes = this.out.takeAll(next ?? this.emptyChunk());
     this.crc?.update(bytes);
     this.sink.write(bytes);
   }

@@ -17,6 +17,8 @@ export class FrozenDict {
   private readonly releaseElement: (ref: Ref) => void;
   private next = 0;
   private visited = 0;
+  /** How many elements of the next segment have been visited. */
+  private visitedInSegment = 0;
 
   /** @param releaseElement - Releases an element that only this view still has. */
   constructor(
@@ -35,19 +37,36 @@ export class FrozenDict {
 
   /** Visits the elements of the next segment, about a thousand, and releases it. True after the last one. */
   takeSome(visit: (ref: Ref) => void): boolean {
-    const isLast = this.takeSegment((ref) => {
-      this.visited++;
+    return this.takeWhile((ref) => {
       visit(ref);
+      return true;
     });
+  }
+
+  /** Like `takeSome`, but stops within the segment when `visit` returns false. @internal */
+  takeWhile(visit: (ref: Ref) => boolean): boolean {
+    const segment = this.segments[this.next];
+    let count = 0;
+    let wantsMore = true;
+    if (segment !== undefined) {
+      this.each(segment, (ref) => {
+        if (count++ < this.visitedInSegment || !wantsMore) return;
+        this.visitedInSegment = count;
+        wantsMore = visit(ref);
+      });
+    }
+    if (this.visitedInSegment < count) return false;
+    this.visited += count;
+    this.visitedInSegment = 0;
+    const isLast = this.dropSegment();
     // A file states the size before the elements, so a difference would make it unreadable.
     invariant(!isLast || this.visited === this.size, 'a frozen table keeps its elements');
     return isLast;
   }
 
-  private takeSegment(visit: (ref: Ref) => void): boolean {
+  private dropSegment(): boolean {
     const segment = this.segments[this.next];
     if (segment !== undefined) {
-      this.each(segment, visit);
       this.releaseSegment(segment);
       this.next++;
     }
@@ -60,7 +79,7 @@ export class FrozenDict {
   /** Releases the segments that were not visited. */
   release(): void {
     if (this.next > this.segments.length) return;
-    while (!this.takeSegment(() => {}));
+    while (!this.dropSegment());
   }
 
   private each(segment: Ref, visit: (ref: Ref) => void): void {

@@ -40,6 +40,8 @@ export const GROUP_NAME = nameLayout(12);
 /** The 32-bit words of a pending entry's record. */
 const Word = { consumer: 0, deliveredAt: 1, deliveries: 3 } as const;
 const PENDING_WORDS = 5;
+/** The consumer of a pending entry that is being loaded: see `addUnowned`. */
+const NO_CONSUMER = 0xffff_ffff;
 /** Chunks of pending entries freed in one slice. */
 const CHUNKS_PER_SLICE = 64;
 
@@ -160,6 +162,29 @@ export class ConsumerGroup extends NamedBlock {
     this.pending.insertSought(id, place);
     this.pending.setWord(place, Word.consumer, consumer.number);
     consumer.pending.insert(id, this.place);
+  }
+
+  /**
+   * For loading, as a file lists the pending entries before their consumers. Until each has been adopted, the group
+   * can only be freed. Returns false if the entry is already pending. Otherwise `place` is at the new record.
+   *
+   * @internal
+   */
+  addUnowned(id: StreamId, place: RecordPlace): boolean {
+    if (this.pending.seek(id, place)) return false;
+    this.pending.insertSought(id, place);
+    this.pending.setWord(place, Word.consumer, NO_CONSUMER);
+    return true;
+  }
+
+  /** Gives an entry of `addUnowned` its consumer. Returns false if it is not pending, or has one. @internal */
+  adopt(id: StreamId, consumer: Consumer): boolean {
+    const { pending, place } = this;
+    if (!pending.seek(id, place) || pending.word(place, Word.consumer) !== NO_CONSUMER)
+      return false;
+    pending.setWord(place, Word.consumer, consumer.number);
+    consumer.pending.insert(id, place);
+    return true;
   }
 
   /** Assigns the pending entry `id`, which is at `place`, to another consumer. */

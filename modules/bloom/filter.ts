@@ -61,8 +61,10 @@ export interface BloomProperties extends Scaling {
 /** A plain filter as it is saved. */
 export interface SavedFilter {
   readonly bitmap: Uint8Array;
-  readonly capacity: Count;
-  readonly items: Count;
+  /** The block that contains the bitmap, if that came from `allocateSaved`. */
+  readonly block?: Ref;
+  capacity: Count;
+  items: Count;
 }
 
 export function isValidBitmap(bitmap: Uint8Array): boolean {
@@ -209,10 +211,27 @@ export class BloomFilter extends Collection implements BloomProperties {
   }
 
   /** Appends a filter whose bitmap is valid. The head may move. */
-  addSaved({ bitmap, capacity, items }: SavedFilter): void {
-    const block = this.allocateFilter(bitmap.length, capacity, items);
-    this.bytesOf(block).set(bitmap, bitmapStart(block));
+  addSaved({ bitmap, block, capacity, items }: SavedFilter): void {
+    if (block === undefined) {
+      block = this.allocateFilter(bitmap.length, capacity, items);
+      this.bytesOf(block).set(bitmap, bitmapStart(block));
+    } else {
+      this.arena.retain(block);
+      this.setCounts(block, capacity, items);
+    }
     this.append(block);
+  }
+
+  /** Allocates a block for `addSaved`, so that a bitmap can be loaded in place. The caller must release it. */
+  allocateSaved(length: number): Required<SavedFilter> {
+    const block = this.allocateFilter(length, 0, 0);
+    const start = bitmapStart(block);
+    return {
+      bitmap: this.bytesOf(block).subarray(start, start + length),
+      block,
+      capacity: 0,
+      items: 0,
+    };
   }
 
   /** Reports no spare slots, as valkey-bloom does after BF.LOAD. */
@@ -296,9 +315,13 @@ export class BloomFilter extends Collection implements BloomProperties {
 
   private allocateFilter(bitmapBytes: number, capacity: Count, items: Count): Ref {
     const block = this.arena.allocate(Filter.bitmapAt + bitmapBytes);
+    this.setCounts(block, capacity, items);
+    return block;
+  }
+
+  private setCounts(block: Ref, capacity: Count, items: Count): void {
     writeInt64(this.wordsOf(block), firstWord(block) + Filter.capacityWord, capacity);
     writeInt64(this.wordsOf(block), firstWord(block) + Filter.itemsWord, items);
-    return block;
   }
 
   private ownLastBlock(): Ref {

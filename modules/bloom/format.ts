@@ -7,7 +7,9 @@
  *             random (1); number of filters (8); for each the length of its bitmap (8), the bitmap, items (8),
  *             capacity (8)
  */
+
 import { filled } from '../../datatypes/store/collection.js';
+import { loadOfSteps } from '../incremental-load.js';
 import type { Keyspace, ValueType } from '../module.js';
 import { BloomFilter, type BloomProperties, isValidBitmap, type SavedFilter } from './filter.js';
 import { DECODING_FAILED, UNSUPPORTED_VERSION } from './refusals.js';
@@ -20,6 +22,8 @@ const Dump = { expansion: 1, rate: 5, ratio: 13, random: 21, count: 22, filters:
 const FILTER_FRAME_BYTES = 24;
 /** A snapshot writes longer bitmaps in parts of this size. */
 const PART_BYTES = 256 * 1024;
+/** The heap that each filter of a value takes while it is loaded. */
+const FILTER_HEAP_BYTES = 200;
 
 export const BLOOM_TYPE: ValueType<BloomFilter> = {
   name: 'bloomfltr',
@@ -46,8 +50,9 @@ export const BLOOM_TYPE: ValueType<BloomFilter> = {
     out.unsigned(filter.itemsOf(filterCount - 1));
   },
 
-  load(keyspace, reader, version) {
+  load: loadOfSteps(function* (keyspace, reader, version) {
     if (version !== VERSION) throw new RangeError(`its version is ${version}, not ${VERSION}`);
+    yield* reader.waitFor(5);
     const count = Number(reader.unsigned());
     const properties = {
       expansion: Number(reader.unsigned()),
@@ -55,14 +60,29 @@ export const BLOOM_TYPE: ValueType<BloomFilter> = {
       tightening: reader.double(),
       hasRandomSeed: reader.unsigned() === 1,
     };
-    const filters: SavedFilter[] = [];
-    for (let i = 0; i < count; i++) {
-      const [bitmap, capacity] = [reader.string(), reader.unsigned()];
-      filters.push({ bitmap, capacity, items: i < count - 1 ? capacity : reader.unsigned() });
+    const filters: Required<SavedFilter>[] = [];
+    const addFilter = (length: number): Uint8Array => {
+      keyspace.heap.reserve(FILTER_HEAP_BYTES);
+      const filter = new BloomFilter(keyspace).allocateSaved(length);
+      filters.push(filter);
+      return filter.bitmap;
+    };
+    try {
+      while (filters.length < count && (yield* reader.stringInto(addFilter))) {
+        const filter = filters.at(-1) as SavedFilter;
+        const isLast = filters.length === count;
+        yield* reader.waitFor(isLast ? 2 : 1);
+        filter.capacity = reader.unsigned();
+        filter.items = isLast ? reader.unsigned() : filter.capacity;
+      }
+      if (filters.length < count || !isValid(properties, filters)) {
+        throw new RangeError('it is no valid Bloom filter');
+      }
+      return restore(keyspace, properties, filters);
+    } finally {
+      for (const { block } of filters) keyspace.arena.release(block);
     }
-    if (!isValid(properties, filters)) throw new RangeError('it is no valid Bloom filter');
-    return restore(keyspace, properties, filters);
-  },
+  }),
 
   *rewrite(filter, key, out) {
     const { filterCount } = filter;

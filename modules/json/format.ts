@@ -1,12 +1,16 @@
 /** A document in RDB and in an AOF, as valkey-json writes it: its compact text. */
+import type { RdbWriter } from '../../persistence/rdb/writer.js';
 import { Refusal } from '../../protocol/refusals/refusal.js';
+import { loadOfSteps } from '../incremental-load.js';
 import type { ModuleDigest, ValueType } from '../module.js';
 import type { Blocks } from './tree/blocks.js';
 import { Children } from './tree/children.js';
 import { JsonDocument } from './tree/document.js';
 import { isContainer, isObject, kindOf, type Node } from './tree/nodes.js';
 import { integerOf, numberOf } from './tree/numbers.js';
+import { TreeTransaction } from './tree/packer.js';
 import { isTrue } from './tree/scalars.js';
+import { JsonStreamReader } from './tree/stream-reader.js';
 import { contentsOf } from './tree/strings.js';
 import { JsonWriter } from './tree/writer.js';
 import { workspaceOf } from './workspace.js';
@@ -28,29 +32,36 @@ export const JSON_TYPE: ValueType<JsonDocument> = {
   freeze: (document) => document.freeze(),
 
   *save(document, out) {
-    if (!document.isFrozen) return withText(document, (text) => out.string(text));
+    if (!isWrittenInParts(document, out.out)) return withText(document, (text) => out.string(text));
     out.beginString(yield* textLength(document));
     yield* textParts(document, (part) => out.append(part));
   },
 
-  load(keyspace, reader, version) {
+  load: loadOfSteps(function* (keyspace, reader, version) {
     if (version !== VERSION) throw new RangeError(`its version is ${version}, not ${VERSION}`);
-    const text = reader.string();
+    const long = yield* reader.longString();
     const workspace = workspaceOf(keyspace);
+    // Commands use the workspace while a long text waits for its next piece.
+    const transaction = long ? new TreeTransaction(workspace.blocks) : workspace.transaction;
+    const read = (text: Uint8Array) =>
+      workspace.reader.read(text, 0, text.length, MAX_STORED_DEPTH);
     try {
-      const root = workspace.reader.read(text, 0, text.length, MAX_STORED_DEPTH);
+      const root = long
+        ? yield* new JsonStreamReader(transaction, long).readAll(MAX_STORED_DEPTH)
+        : read(reader.string());
       const document = new JsonDocument(keyspace).fill(root);
-      workspace.transaction.commit();
+      transaction.commit();
       return document;
     } catch (error) {
       throw error instanceof Refusal ? new RangeError(error.message) : error;
     } finally {
-      workspace.reset();
+      if (long) transaction.abort();
+      else workspace.reset();
     }
-  },
+  }),
 
   *rewrite(document, key, out) {
-    if (!document.isFrozen)
+    if (!isWrittenInParts(document, out.out))
       return withText(document, (text) => out.request('JSON.SET', key, '.', text));
     const length = yield* textLength(document);
     out.begin(4);
@@ -62,6 +73,10 @@ export const JSON_TYPE: ValueType<JsonDocument> = {
 
   digest: (document, into) => digest(document.blocks, document.root, into),
 };
+
+function isWrittenInParts(document: JsonDocument, out: RdbWriter): boolean {
+  return document.isFrozen || out.shouldStream(document.bytes());
+}
 
 function withText(document: JsonDocument, use: (text: Uint8Array) => void): void {
   const writer = workspaceOf(document.keyspace).savingWriter;

@@ -7,7 +7,7 @@
  *   rules     the count, then the destination key and the doubles of each rule
  *   samples   strings of 512 samples (the last may have fewer), encoded by coder.ts
  */
-import { filled, type ModuleReader, type ValueType } from '../module.js';
+import { incrementalLoad, type ModuleReader, type Reading, type ValueType } from '../module.js';
 import { isTimestamp } from './arguments.js';
 import { MAX_SAMPLE_BYTES, SampleCoder } from './coder.js';
 import { Cursor } from './cursor.js';
@@ -53,32 +53,34 @@ export const SERIES_TYPE: ValueType<Series> = {
     }
   },
 
-  load(keyspace, reader, version) {
+  load: incrementalLoad(Series, function* (series, reader, version) {
     if (version !== VERSION) throw new RangeError(`its version is ${version}, not ${VERSION}`);
-    return filled(new Series(keyspace).create(), (series) => {
-      series.begin(readOptions(reader));
-      if (reader.unsigned() !== 0) series.source = reader.string();
-      for (let left = Number(reader.unsigned()); left > 0; left--) {
-        expect(left <= MAX_RULES, 'rules');
-        const key = reader.string();
-        const numbers = Array.from({ length: RULE_NUMBERS }, () => reader.double());
-        Rule.restore(series, key, numbers);
-      }
-      while (reader.remaining > 0) appendSaved(series, reader.string());
-      for (const rule of Rule.allOf(series)) expect(rule.isValid, 'rules');
-    });
-  },
+    series.begin(yield* readOptions(reader));
+    yield* reader.waitFor(3);
+    if (reader.unsigned() !== 0) series.source = reader.string();
+    for (let left = Number(reader.unsigned()); left > 0; left--) {
+      expect(left <= MAX_RULES, 'rules');
+      yield* reader.waitFor(1 + RULE_NUMBERS);
+      const key = reader.string();
+      const numbers = Array.from({ length: RULE_NUMBERS }, () => reader.double());
+      Rule.restore(series, key, numbers);
+    }
+    while (yield* reader.waitFor(1)) appendSaved(series, reader.string());
+    for (const rule of Rule.allOf(series)) expect(rule.isValid, 'rules');
+  }),
 };
 
 function expect(isValid: boolean, part: string): void {
   if (!isValid) throw new RangeError(`its ${part} are not valid`);
 }
 
-function readOptions(reader: ModuleReader): SeriesOptions {
+function* readOptions(reader: ModuleReader): Reading<SeriesOptions> {
+  yield* reader.waitFor(OPTION_NAMES.length + 1);
   const numbers = Object.fromEntries(OPTION_NAMES.map((name) => [name, reader.double()]));
   const labels = new Map<string, string>();
   let bytes = 0;
   for (let left = Number(reader.unsigned()); left > 0; left--) {
+    yield* reader.waitFor(2);
     const name = reader.string();
     const value = reader.string();
     bytes += name.length + value.length;

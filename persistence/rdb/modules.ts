@@ -2,11 +2,14 @@
  * Module data in RDB files and DUMP payloads: the 64-bit id of a type, then parts that each begin with an opcode, then
  * the opcode 0. The opcodes let a server skip data that it does not understand.
  */
+
 import { HeapBytes, type HeapGuard } from '../../datatypes/heap.js';
-import { copied } from '../../protocol/bytes/byte-views.js';
+import { copied, copyBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import { type Count, countOf } from '../../protocol/bytes/int64.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { RdbReader } from './reader.js';
+import { type Reading, readNow, readWhole } from './reading.js';
+import { StringStream } from './string-stream.js';
 import type { RdbWriter } from './writer.js';
 
 /** Type bytes of module values: the old one, whose values cannot be skipped, and the current one. */
@@ -19,6 +22,7 @@ const VERSION_BITS = 10n;
 const LETTER_BITS = 6n;
 
 const PARTS_PER_CHECK = 4096;
+const PARTS_PER_DROP = 16;
 
 const Part = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
 
@@ -45,7 +49,8 @@ export function moduleTypeId(name: string, version: number): bigint {
 
 /** Writes the parts of a module's value. */
 export class ModuleWriter {
-  private readonly out: RdbWriter;
+  /** @internal */
+  readonly out: RdbWriter;
 
   constructor(out: RdbWriter) {
     this.out = out;
@@ -103,32 +108,102 @@ export class ModuleReader {
   private readonly kinds: number[] = [];
   private readonly values: PartValue[] = [];
   private next = 0;
+  /** The number of earlier parts that were removed from the arrays. */
+  private dropped = 0;
+  /** The parts before this index are not views of the input. */
+  private copiedParts = 0;
+  private isComplete = false;
+  private readonly reader: RdbReader;
+  private readonly heap: HeapGuard;
+
+  /** @internal */
+  constructor(reader: RdbReader, heap: HeapGuard) {
+    this.reader = reader;
+    this.heap = heap;
+  }
+
+  /** Takes all parts of a value. Returns null if the bytes end or are invalid. */
+  static take(reader: RdbReader, heap: HeapGuard): ModuleReader | null {
+    const parts = new ModuleReader(reader, heap);
+    readNow(parts.waitFor(Infinity), false);
+    return parts.isComplete ? parts : null;
+  }
 
   /**
-   * Takes all parts of a value, so that a module never sees a value that has arrived in part. Returns null if the bytes
-   * end or are invalid.
+   * For `incrementalLoad`: waits until `count` more parts can be read. Returns false if the value has fewer. Strings
+   * that were read earlier become invalid.
    */
-  static take(reader: RdbReader, heap: HeapGuard): ModuleReader | null {
-    const parts = new ModuleReader();
-    for (let kind = reader.length(); !reader.failed; kind = reader.length()) {
-      if (kind === Part.end) return parts;
-      const value = readPart(reader, kind);
-      if (value === null) return null;
-      parts.kinds.push(kind);
-      const count = parts.values.push(value);
-      if (count % PARTS_PER_CHECK === 0 && !heap.hasRoom(count * HeapBytes.slot)) throw HEAP_FULL;
+  *waitFor(count: number): Reading<boolean> {
+    const { heap, kinds, reader, values } = this;
+    if (this.next >= PARTS_PER_DROP && !this.isComplete) this.dropReadParts();
+    while (this.remaining < count && !this.isComplete) {
+      const start = reader.at;
+      const kind = reader.length();
+      const value = kind === Part.end ? null : readPart(reader, kind);
+      if (reader.failed) {
+        this.copyStrings();
+        yield start;
+      } else if (value === null) this.isComplete = true;
+      else {
+        kinds.push(kind);
+        const held = values.push(value);
+        if (held % PARTS_PER_CHECK === 0 && !heap.hasRoom(held * HeapBytes.slot)) throw HEAP_FULL;
+      }
     }
-    return null;
+    return this.remaining >= count;
   }
 
-  /** Makes the parts outlast the bytes that they were taken from. @internal */
+  /**
+   * For `incrementalLoad`: copies a string, as it arrives, into the memory that `allocate` returns for its length. It
+   * needs no `waitFor`. Returns false if the value has no more parts.
+   */
+  *stringInto(allocate: (length: number) => Uint8Array): Reading<boolean> {
+    const long = yield* this.longString();
+    if (long === null && this.remaining === 0) return false;
+    const short = long === null ? this.string() : NO_BYTES;
+    const { length } = long ?? short;
+    const target = allocate(length);
+    if (target.length !== length) throw new RangeError(`a string needs ${length} bytes`);
+    if (long === null) copyBytes(short, 0, length, target, 0);
+    else yield* long.readInto(target);
+    return true;
+  }
+
+  /** Begins the next part if it is a long string. Otherwise waits for the part, and returns null. @internal */
+  *longString(): Reading<StringStream | null> {
+    const { reader } = this;
+    if (this.remaining > 0 || this.isComplete) return null;
+    const header = yield* readWhole(reader, () => {
+      const start = reader.at;
+      const found = reader.length() === Part.string ? reader.longString() : null;
+      if (found === null) reader.at = start;
+      return found;
+    });
+    if (header === null) yield* this.waitFor(1);
+    else this.dropped++;
+    return header && new StringStream(reader, header);
+  }
+
+  /** Makes the unread parts outlast the bytes that they were taken from. @internal */
   copyStrings(): void {
-    for (const [i, value] of this.values.entries()) {
-      if (typeof value === 'object') this.values[i] = copied(value);
+    const { values } = this;
+    for (let i = Math.max(this.next, this.copiedParts); i < values.length; i++) {
+      const value = values[i];
+      if (typeof value === 'object') values[i] = copied(value);
     }
+    this.copiedParts = values.length;
   }
 
-  /** The number of parts that were not read yet. */
+  private dropReadParts(): void {
+    const { next } = this;
+    this.kinds.splice(0, next);
+    this.values.splice(0, next);
+    this.dropped += next;
+    this.copiedParts -= next;
+    this.next = 0;
+  }
+
+  /** The number of parts that have arrived and were not read yet. Outside `incrementalLoad`, all have arrived. */
   get remaining(): number {
     return this.kinds.length - this.next;
   }
@@ -158,7 +233,7 @@ export class ModuleReader {
 
   private read(kind: number): PartValue {
     if (this.kinds[this.next] !== kind) {
-      throw new RangeError(`part ${this.next + 1} is missing, or of another kind`);
+      throw new RangeError(`part ${this.dropped + this.next + 1} is missing, or of another kind`);
     }
     return this.values[this.next++] as PartValue;
   }
@@ -170,6 +245,7 @@ function readPart(reader: RdbReader, kind: number): PartValue | null {
   if (kind === Part.signed) return countOf(BigInt.asIntN(64, reader.length64()));
   if (kind !== Part.float && kind !== Part.double) {
     reader.refuse(`Unknown opcode ${kind} in module data`);
+    reader.fail();
     return null;
   }
   const at = reader.take(kind === Part.float ? 4 : 8);

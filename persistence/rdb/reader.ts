@@ -5,9 +5,10 @@
  * Since only a window of a file is in memory, `missingBytes` tells whether more bytes may help.
  */
 
+import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
-import { ByteViews, copied, scratchBytes } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, copied, NO_BYTES, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
 import { MIN_BOUNDARY_LISTPACK_BYTES, unpadded } from './back-lengths.js';
@@ -31,14 +32,33 @@ const TWO_32 = 2 ** 32;
 /** Timestamps are cut to this range, in which differences are exact. ms. */
 const MAX_TIMESTAMP_MS = 2 ** 52;
 
+/** Longer strings are read in pieces where possible. */
+const LONG_STRING_BYTES = 256 * 1024;
+/** The arena has no larger blocks. */
+const MAX_STRING_BYTES = 2 ** 32;
+/** How much of the input that has not arrived counts for `plausible`. A damaged count reserves about 32 MiB at most. */
+const MAX_TRUSTED_BYTES = 4 * 1024 * 1024;
+
+/** The header of a long string. */
+export interface LongString {
+  readonly length: number;
+  /** 0 if the string is not compressed. */
+  readonly compressedBytes: number;
+}
+
 export class RdbReader {
-  bytes: Uint8Array = new Uint8Array(0);
+  /** See `Keyspace.forgetViews`. @internal */
+  static readonly isView = true;
+
+  bytes: Uint8Array = NO_BYTES;
   view = new DataView(this.bytes.buffer);
   failed = false;
   /** Offset of the next byte. */
   at = 0;
   /** Offset after the last byte. */
   end = 0;
+  /** How many bytes may still arrive after `end`. @internal */
+  bytesToCome = 0;
 
   /** Whether the last value was a valid but empty collection, which no key can hold. */
   isEmptyValue = false;
@@ -60,6 +80,7 @@ export class RdbReader {
   private scratch = scratchBytes(0);
   private keptScratch = scratchBytes(0);
   private readonly views = new ByteViews();
+  private readonly owned = new Map<unknown, unknown>();
 
   /** Starts reading `bytes[start, end)`. */
   point(bytes: Uint8Array, start: number, end: number): this {
@@ -85,7 +106,23 @@ export class RdbReader {
 
   /** How many of `count` announced elements can be in the bytes that are left. A damaged count may be far higher. */
   plausible(count: number): number {
-    return Math.min(count, Math.ceil((this.end - this.at) / LEAST_ELEMENT_BYTES));
+    const bytes = this.end - this.at + Math.min(this.bytesToCome, MAX_TRUSTED_BYTES);
+    return Math.min(count, Math.ceil(bytes / LEAST_ELEMENT_BYTES));
+  }
+
+  /**
+   * The result of `make`, which is called once per reader. It is for the view of a value under construction, which
+   * must not be shared with the commands that run while a reading is suspended.
+   *
+   * @internal
+   */
+  own<T>(keyspace: Keyspace, make: (keyspace: Keyspace) => T): T {
+    let instance = this.owned.get(make) as T | undefined;
+    if (instance === undefined) {
+      instance = make(keyspace);
+      this.owned.set(make, instance);
+    }
+    return instance;
   }
 
   /** Records that an empty collection was read. */
@@ -98,6 +135,12 @@ export class RdbReader {
   refuse(reason: string): Ref {
     this.reason ??= reason;
     return NONE;
+  }
+
+  /** Like `refuse`, for callers that return whether the value is valid. @internal */
+  reject(reason: string): false {
+    this.refuse(reason);
+    return false;
   }
 
   /** Records that the bytes are invalid. */
@@ -142,6 +185,27 @@ export class RdbReader {
     const { textBytes, textStart, textEnd } = this;
     if (textBytes !== this.scratch) return textBytes.subarray(textStart, textEnd);
     return copied(textBytes, textStart, textEnd);
+  }
+
+  /**
+   * If a long string follows, reads only its header, for a `StringStream`. Otherwise returns null, and the caller reads
+   * the string as usual, which also reports any failure.
+   *
+   * @internal
+   */
+  longString(): LongString | null {
+    const { at } = this;
+    const first = this.lengthOrKind();
+    const isCompressed = first === -1 - LZF;
+    const size = isCompressed ? this.length() : first;
+    const length = isCompressed ? this.length() : first;
+    if (this.failed) return null;
+    const isLong = length > LONG_STRING_BYTES && length < MAX_STRING_BYTES;
+    if (isLong && length <= size * EXPANSION_MAX && this.at + size <= this.end + this.bytesToCome) {
+      return { length, compressedBytes: isCompressed ? size : 0 };
+    }
+    this.at = at;
+    return null;
   }
 
   /** As `string`, for a listpack. Its back lengths get the form that they have in memory. It is not validated. */

@@ -17,14 +17,14 @@ export const LENGTH_64_BITS = 0x81;
 const INTEGER_8 = 0xc0;
 const INTEGER_16 = 0xc1;
 const INTEGER_32 = 0xc2;
-const LZF = 0xc3;
+export const LZF = 0xc3;
 
 /** Length of the longest 32-bit integer as text, in bytes. */
 const INTEGER_TEXT_MAX = 11;
 /** Strings up to this size are never compressed. In bytes. */
 const COMPRESS_ABOVE = 20;
 /** Least saving for which LZF is used, in bytes. */
-const COMPRESS_SAVES = 4;
+export const COMPRESS_SAVES = 4;
 
 /** Number of bytes that `writeRdbLength` writes. */
 export function rdbLengthSize(length: number): number {

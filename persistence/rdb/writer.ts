@@ -5,8 +5,11 @@ import { copyBytes, type ViewedBytes, viewOf } from '../../protocol/bytes/byte-v
 import { writeLatin1 } from '../../protocol/bytes/bytes.js';
 import type { Count } from '../../protocol/bytes/int64.js';
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
+import { invariant } from '../../protocol/invariant.js';
 import {
+  COMPRESS_SAVES,
   LENGTH_64_BITS,
+  LZF,
   rdbStringSizeMax,
   writeRdbCompressed,
   writeRdbLength,
@@ -15,6 +18,10 @@ import {
 
 const MAX_LENGTH_BYTES = 9;
 const FIRST_BYTES = 256;
+/** With `drain`, the buffer grows beyond this size only for a single string. */
+const DRAINED_FROM_BYTES = 256 * 1024;
+/** With `drain`, longer strings are written in pieces. */
+const MAX_BUFFERED_BYTES = 4 * 1024 * 1024;
 
 export class RdbWriter {
   /** The bytes written are `bytes[0, size)`. */
@@ -23,6 +30,8 @@ export class RdbWriter {
   compressor: LzfCompressor | null;
   /** Whether the reader expects padded back lengths in listpacks: see back-lengths.ts. */
   readonly padsBackLengths: boolean;
+  /** If set, this is called when the buffer is full, even within a value. It must call `takeAll`. @internal */
+  drain: (() => void) | null = null;
   private view!: DataView;
   private at = 0;
 
@@ -45,8 +54,8 @@ export class RdbWriter {
 
   /** Reserves `count` bytes, which the caller writes. Returns their offset. */
   take(count: number): number {
-    const { at } = this;
     this.makeRoom(count);
+    const { at } = this;
     this.at = at + count;
     return at;
   }
@@ -102,8 +111,29 @@ export class RdbWriter {
   }
 
   stringOf(bytes: Uint8Array, start: number, end: number): void {
+    if (this.shouldStream(end - start)) return this.streamString(bytes, start, end);
     this.makeRoom(rdbStringSizeMax(end - start));
     this.at = writeRdbString(bytes, start, end, this.bytes, this.at, this.compressor);
+  }
+
+  /** Whether so many bytes should be written in pieces, to keep the buffer small. @internal */
+  shouldStream(length: number): boolean {
+    return length > MAX_BUFFERED_BYTES && this.drain !== null;
+  }
+
+  /** The compressed size precedes the bytes, so the string is compressed twice: first only to measure it. */
+  private streamString(bytes: Uint8Array, start: number, end: number): void {
+    const length = end - start;
+    const compress = (write: RdbWriter['range']) =>
+      this.compressor?.compressTo(bytes, start, end, write, 0, length - COMPRESS_SAVES) ?? 0;
+    const size = compress(() => {});
+    if (size > 0) {
+      this.byte(LZF);
+      this.length(size);
+    }
+    this.length(length);
+    if (size === 0) this.range(bytes, start, end);
+    else invariant(compress(this.range.bind(this)) === size, 'compression is repeatable');
   }
 
   /** A string of `length` bytes that is already compressed. */
@@ -119,6 +149,9 @@ export class RdbWriter {
 
   /** Copies `bytes[start, end)`. */
   range(bytes: Uint8Array, start: number, end: number): void {
+    for (; this.shouldStream(end - start); start += DRAINED_FROM_BYTES) {
+      this.range(bytes, start, start + DRAINED_FROM_BYTES);
+    }
     const at = this.take(end - start);
     copyBytes(bytes, start, end, this.bytes, at);
   }
@@ -149,6 +182,11 @@ export class RdbWriter {
   }
 
   private makeRoom(count: number): void {
+    if (this.at + count > this.bytes.length) this.drainOrGrow(count);
+  }
+
+  private drainOrGrow(count: number): void {
+    if (this.at >= DRAINED_FROM_BYTES) this.drain?.();
     const needed = this.at + count;
     if (needed <= this.bytes.length) return;
     // Larger than needed, so that the next value of about this size fits when the buffer is reused.

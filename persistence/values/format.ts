@@ -7,10 +7,12 @@
  * A command that is about to change a key can make a snapshot write it. So writers use views of their own where a
  * command may be in the middle of using the shared one.
  */
+
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import type { Type } from '../../datatypes/store/entry.js';
 import type { RdbReader } from '../rdb/reader.js';
+import type { Reading } from '../rdb/reading.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import type { AofRequests } from './aof-requests.js';
 import type { Digest } from './digest.js';
@@ -18,7 +20,7 @@ import type { FrozenRequests, FrozenValue } from './frozen-value.js';
 
 /** The key of a new entry, and its metadata. */
 export interface KeyMetadata {
-  /** The key is `key[keyStart, keyEnd)`. */
+  /** The key is `key[keyStart, keyEnd)`. These fields change while a reading is suspended. */
   readonly key: Uint8Array;
   readonly keyStart: number;
   readonly keyEnd: number;
@@ -39,8 +41,17 @@ export interface ValueWriter {
   freeze?(keyspace: Keyspace, ref: Ref): FrozenValue | null;
 }
 
-/** Reads a value into a new entry, which is not in a database yet. NONE when the value is invalid or empty. */
-export type ValueReader = (keyspace: Keyspace, reader: RdbReader, facts: KeyMetadata) => Ref;
+/**
+ * Reads a value into a new entry, which is not in a database yet. NONE when the value is invalid or empty.
+ *
+ * A value that can be large is read by a `Reading`. If the result is NONE because bytes are missing, as in a header or a
+ * single listpack, the function is called again when they have arrived.
+ */
+export type ValueReader = (
+  keyspace: Keyspace,
+  reader: RdbReader,
+  facts: KeyMetadata,
+) => Ref | Reading<Ref>;
 
 /** Writes the values of a type as requests: for an AOF without RDB preamble, and for slot migration. */
 export interface ValueRewriter {

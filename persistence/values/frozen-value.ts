@@ -26,11 +26,32 @@ export interface FrozenRequests {
   release(): void;
 }
 
-/** Whether the value of an entry is a collection of at least this size: see `Collection.size`. */
+/** Whether the value of an entry is a collection of at least this `Collection.size`, or has fewer but long elements. */
 export function isCollectionFrom(keyspace: Keyspace, ref: Ref, size: number): boolean {
   const { collections, entries } = keyspace;
   if (!isCollection(entries.encoding(ref))) return false;
-  return collections.peek(entries.type(ref), entries.value(ref)).size >= size;
+  const collection = collections.peek(entries.type(ref), entries.value(ref));
+  return (
+    collection.size >= size || collection.bytes(SIZE_SAMPLES) >= FEW_ELEMENTS_FROZEN_FROM_BYTES
+  );
+}
+
+export const SIZE_SAMPLES = 16;
+const FEW_ELEMENTS_FROZEN_FROM_BYTES = 1024 * 1024;
+/** A part ends early once it has this many bytes. */
+export const PART_BYTES = 256 * 1024;
+
+/** Writes the next part of a table to `out`. Returns true after the last one. */
+function writePart(
+  table: FrozenDict,
+  out: RdbWriter,
+  write: (element: Ref, out: RdbWriter) => void,
+): boolean {
+  const end = out.size + PART_BYTES;
+  return table.takeWhile((element) => {
+    write(element, out);
+    return out.size < end;
+  });
 }
 
 /** Tables from this size on are frozen: smaller ones have about one segment, which is written at once anyway. */
@@ -46,7 +67,7 @@ export function frozenTable(
     writeSome(out) {
       if (!begun) out.length(table.size);
       begun = true;
-      return table.takeSome((element) => writeElement(element, out));
+      return writePart(table, out, writeElement);
     },
     release: () => table.release(),
   };
@@ -60,14 +81,12 @@ export function frozenTableRequests(
   return {
     *parts(key, out) {
       const write = begin(key, out, table.size);
-      while (!table.takeSome(write)) yield;
+      while (!writePart(table, out.out, write)) yield;
     },
     release: () => table.release(),
   };
 }
 
-/** Size of a part of a string, in bytes. */
-export const STRING_PART_BYTES = 256 * 1024;
 /** Strings from this size on are frozen. They are not compressed, which would take too long at once. */
 export const FROZEN_FROM_BYTES = 256 * 1024;
 
@@ -85,7 +104,7 @@ export function frozenString(
     writeSome(out) {
       if (done < 0) out.length(length);
       done = Math.max(done, 0);
-      const next = Math.min(length, done + STRING_PART_BYTES);
+      const next = Math.min(length, done + PART_BYTES);
       out.raw(bytes.subarray(start + done, start + next));
       done = next;
       return done === length;

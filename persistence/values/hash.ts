@@ -12,6 +12,7 @@ import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { Request } from '../../protocol/request.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, type Reading, readEach } from '../rdb/reading.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
@@ -96,67 +97,94 @@ function packedEntry(keyspace: Keyspace, metadata: KeyMetadata, block: Ref): Ref
   return keyspace.entries.createCollection(key, keyStart, keyEnd, shape, block);
 }
 
+const newHashView = (): HashValue => new HashValue();
+
 /** Builds an entry from pairs. */
 export class HashBuilder {
   readonly hash: HashValue;
   private readonly keyspace: Keyspace;
+  private readonly reader: RdbReader;
+  private readonly dropBeforeMs: number;
 
-  constructor(keyspace: Keyspace, metadata: KeyMetadata, block = NONE) {
+  constructor(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata, block = NONE) {
     const value = block === NONE ? new Listpack(keyspace.arena).create().block : block;
     const ref = packedEntry(keyspace, metadata, value);
     this.keyspace = keyspace;
-    this.hash = keyspace.singleton(HashValue).open(keyspace, ref);
+    this.reader = reader;
+    this.dropBeforeMs = metadata.dropFieldsBeforeMs ?? 0;
+    this.hash = reader.own(keyspace, newHashView).open(keyspace, ref);
   }
 
-  /** Adds a pair. Returns false when the field exists already. */
-  add(field: Uint8Array, value: Uint8Array): boolean {
-    return this.hash.put(field, 0, field.length, value, 0, value.length, NEVER);
+  /** Adds a pair, unless it has expired. Returns false when the field exists already. */
+  put(
+    field: Uint8Array,
+    start: number,
+    end: number,
+    value: Uint8Array,
+    valueStart: number,
+    valueEnd: number,
+    expireAt: FieldExpireTime,
+  ): boolean {
+    const { hash } = this;
+    if (expireAt !== NEVER && expireAt < this.dropBeforeMs) {
+      this.reader.expiredFields.push(Request.of([field.subarray(start, end)]));
+      return true;
+    }
+    const isNew = hash.put(field, start, end, value, valueStart, valueEnd, expireAt);
+    return isNew && hash.overwrittenExpired === 0;
   }
 
-  /** Returns the entry. When it is not `valid` or has no fields, frees it and returns NONE. */
-  finish(valid: boolean): Ref {
-    this.hash.store();
-    const { ref } = this.hash;
-    if (valid && this.hash.size > 0) return ref;
-    this.keyspace.releaseEntry(ref);
+  /** Like `put`, for whole arrays. */
+  add(field: Uint8Array, value: Uint8Array, expireAt: FieldExpireTime = NEVER): boolean {
+    return this.put(field, 0, field.length, value, 0, value.length, expireAt);
+  }
+
+  /** Calls `readPair` for each of `count` pairs, and returns the entry. */
+  *readPairs(count: number, readPair: () => boolean): Reading<Ref> {
+    const isValid = yield* filling(this, readEach(this.reader, count, readPair));
+    return isValid ? this.finish(true) : NONE;
+  }
+
+  /** Returns the entry. When it is invalid or all its fields have expired, frees it and returns NONE. */
+  finish(isValid: boolean): Ref {
+    const { hash } = this;
+    if (isValid && hash.size > 0) {
+      hash.store();
+      return hash.ref;
+    }
+    this.reader.isExpiredValue = isValid;
+    this.free();
     return NONE;
+  }
+
+  free(): void {
+    this.hash.store();
+    this.keyspace.releaseEntry(this.hash.ref);
   }
 }
 
 /** Makes a reader of pairs, each followed by an expire time if `hasExpiry`. */
 function pairsReader(hasExpiry: boolean): ValueReader {
+  const duplicate = hasExpiry ? Corruption.duplicateFieldsWithExpiry : Corruption.duplicateFields;
   return (keyspace, reader, metadata) => {
     const count = reader.length();
     if (reader.failed || count === 0) return reader.empty();
-    const dropBeforeMs = metadata.dropFieldsBeforeMs ?? 0;
-    const builder = new HashBuilder(keyspace, metadata);
-    const { hash } = builder;
+    const builder = new HashBuilder(keyspace, reader, metadata);
     if (hasExpiry || count > keyspace.settings.hashMaxListpackEntries) {
-      hash.leaveListpack();
-      hash.reserve(reader.plausible(count));
+      builder.hash.leaveListpack();
+      builder.hash.reserve(reader.plausible(count));
     }
-    for (let i = 0; i < count; i++) {
+    return builder.readPairs(count, () => {
       reader.text();
       reader.keepText();
       const { textBytes: field, textStart: start, textEnd: end } = reader;
       reader.text();
       const { textBytes, textStart, textEnd } = reader;
       const expireAt = hasExpiry ? readFieldExpireTime(reader) : NEVER;
-      if (reader.failed) return builder.finish(false);
-      if (expireAt !== NEVER && expireAt < dropBeforeMs) {
-        reader.expiredFields.push(Request.of([field.subarray(start, end)]));
-        continue;
-      }
-      const isNew = hash.put(field, start, end, textBytes, textStart, textEnd, expireAt);
-      if (!isNew || hash.overwrittenExpired > 0) {
-        reader.refuse(
-          hasExpiry ? Corruption.duplicateFieldsWithExpiry : Corruption.duplicateFields,
-        );
-        return builder.finish(false);
-      }
-    }
-    reader.isExpiredValue = reader.expiredFields.length === count;
-    return builder.finish(true);
+      if (reader.failed) return false;
+      const isNew = builder.put(field, start, end, textBytes, textStart, textEnd, expireAt);
+      return isNew || reader.reject(duplicate);
+    });
   };
 }
 
@@ -178,7 +206,7 @@ function readPacked(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata
     .singleton(PackedValue)
     .listpackIn(keyspace)
     .load(textBytes, textStart, textEnd);
-  return entryOfPairs(keyspace, listpack, metadata);
+  return entryOfPairs(keyspace, reader, listpack, metadata);
 }
 
 function readZiplist(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
@@ -186,7 +214,7 @@ function readZiplist(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadat
   const block = ziplist === null ? NONE : listpackOfZiplist(keyspace.arena, ziplist);
   if (block === NONE) return NONE;
   const listpack = keyspace.singleton(PackedValue).listpackIn(keyspace).open(block);
-  if (listpack.count > 0) return entryOfPairs(keyspace, listpack, metadata);
+  if (listpack.count > 0) return entryOfPairs(keyspace, reader, listpack, metadata);
   keyspace.arena.release(block);
   return reader.empty();
 }
@@ -195,7 +223,12 @@ function readZiplist(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadat
  * Makes an entry of a listpack of pairs, or frees it when it is invalid. As in Valkey, only the number of
  * fields decides whether it stays a listpack, not their length.
  */
-function entryOfPairs(keyspace: Keyspace, listpack: Listpack, metadata: KeyMetadata): Ref {
+function entryOfPairs(
+  keyspace: Keyspace,
+  reader: RdbReader,
+  listpack: Listpack,
+  metadata: KeyMetadata,
+): Ref {
   const { block, count } = listpack;
   // Duplicate fields would be in a hash table twice, so they are searched for first.
   const isSurelyDistinct =
@@ -212,7 +245,7 @@ function entryOfPairs(keyspace: Keyspace, listpack: Listpack, metadata: KeyMetad
   if (count / 2 <= keyspace.settings.hashMaxListpackEntries) {
     return packedEntry(keyspace, metadata, block);
   }
-  const builder = new HashBuilder(keyspace, metadata, block);
+  const builder = new HashBuilder(keyspace, reader, metadata, block);
   builder.hash.leaveListpack();
   return builder.finish(true);
 }
@@ -261,7 +294,7 @@ function readZipmapHash(keyspace: Keyspace, reader: RdbReader, metadata: KeyMeta
   const elements = zipmap && readZipmap(zipmap);
   if (!elements) return NONE;
   if (elements.length === 0) return reader.empty();
-  const builder = new HashBuilder(keyspace, metadata);
+  const builder = new HashBuilder(keyspace, reader, metadata);
   for (let i = 0; i < elements.length; i += 2) {
     if (!builder.add(elements[i] as Uint8Array, elements[i + 1] as Uint8Array)) {
       return builder.finish(false);
@@ -290,12 +323,14 @@ const AOF_WRITER: ValueRewriter = {
 
 /** Writes the fields that have a TTL, each with a request of its own, then the others. */
 function rewriteWithExpiry(table: FieldTable, key: Uint8Array, out: AofRequests): void {
-  const persistent: Ref[] = [];
-  table.fields.forEach((field) => {
-    if (table.expireTimeOf(field) === NEVER) persistent.push(field);
-    else rewriteField(table, field, key, out);
+  const { expiries, fields, size } = table;
+  fields.forEach((field) => {
+    if (table.expireTimeOf(field) !== NEVER) rewriteField(table, field, key, out);
   });
-  persistent.forEach(fieldVisitor(table, pairRequests(key, out, persistent.length)));
+  const writePair = fieldVisitor(table, pairRequests(key, out, size - expiries.size));
+  fields.forEach((field) => {
+    if (table.expireTimeOf(field) === NEVER) writePair(field);
+  });
 }
 
 /** Writes one field with its TTL, even if that has passed: a later HPEXPIREAT or HPERSIST may renew it. */

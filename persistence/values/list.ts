@@ -10,10 +10,10 @@ import { type Lists, listsOf } from '../../datatypes/list/value.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { ListCursor } from '../../datatypes/store/encodings/list-cursor.js';
 import type { ListNode } from '../../datatypes/store/encodings/list-node.js';
-import { Listpack } from '../../datatypes/store/encodings/listpack.js';
+import type { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
-import type { Quicklist } from '../../datatypes/store/encodings/quicklist.js';
+import { Quicklist } from '../../datatypes/store/encodings/quicklist.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
 import { viewOf } from '../../protocol/bytes/byte-views.js';
 import {
@@ -24,6 +24,7 @@ import {
 } from '../rdb/back-lengths.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, type Reading, readEach } from '../rdb/reading.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import { Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
@@ -34,7 +35,7 @@ import type {
   ValueRewriter,
   ValueWriter,
 } from './format.js';
-import type { FrozenValue } from './frozen-value.js';
+import { type FrozenValue, isCollectionFrom, PART_BYTES } from './frozen-value.js';
 import { PackedValue } from './packed-value.js';
 import { listpackOfZiplist } from './ziplist.js';
 
@@ -69,15 +70,15 @@ const RDB_WRITER: ValueWriter = {
   },
   freeze(keyspace, ref) {
     const lists = listsOf(keyspace);
-    const copy = frozenCopy(lists, ref);
+    const copy = frozenCopy(keyspace, ref);
     return copy && new FrozenList(lists, copy);
   },
 };
 
 /** A copy that shares the nodes of a large list; null for a small one. */
-function frozenCopy(lists: Lists, ref: Ref): Quicklist | null {
-  const list = lists.large(ref);
-  return list === null || list.size < FROZEN_FROM_NODES ? null : list.duplicate();
+function frozenCopy(keyspace: Keyspace, ref: Ref): Quicklist | null {
+  if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_NODES)) return null;
+  return listsOf(keyspace).large(ref)?.duplicate() ?? null;
 }
 
 class FrozenList implements FrozenValue {
@@ -100,8 +101,9 @@ class FrozenList implements FrozenValue {
     if (!this.countSome(list)) return false;
     if (this.next === 0) out.length(this.writtenCount);
     const stop = Math.min(list.size, this.next + NODES_AT_ONCE);
-    for (; this.next < stop; this.next++) writeNode(lists, list.node(this.next), out);
-    return stop === list.size;
+    const end = out.size + PART_BYTES;
+    while (this.next < stop && out.size < end) writeNode(lists, list.node(this.next++), out);
+    return this.next === list.size;
   }
 
   /** Counts the next nodes. Returns true when all are counted. */
@@ -194,23 +196,20 @@ function readZiplistElements(keyspace: Keyspace, list: Quicklist, reader: RdbRea
 function readNodePart(keyspace: Keyspace, list: Quicklist, reader: RdbReader): boolean {
   const container = reader.length();
   if (reader.failed) return false;
-  if (container !== PLAIN && container !== PACKED) {
-    reader.refuse(Corruption.container);
-    return false;
-  }
-  const contents = container === PLAIN ? reader.string() : reader.listpack();
-  if (contents === null) return false;
-  const { length } = contents;
-  if (length === 0) {
+  if (container !== PLAIN && container !== PACKED) return reader.reject(Corruption.container);
+  if (!(container === PLAIN ? reader.text() : reader.listpackText())) return false;
+  const { textBytes: bytes, textStart: start, textEnd: end } = reader;
+  if (start === end) {
     reader.fail();
     return false;
   }
   if (container === PLAIN) {
-    list.append(listsOf(keyspace).nodes.plain(contents, 0, length));
+    list.append(listsOf(keyspace).nodes.plain(bytes, start, end));
     return true;
   }
-  if (checkListpack(contents, 0, length) === -1) return false;
-  appendListpack(keyspace, list, new Listpack(keyspace.arena).load(contents, 0, length).block);
+  if (checkListpack(bytes, start, end) === -1) return false;
+  const listpack = keyspace.singleton(PackedValue).listpackIn(keyspace);
+  appendListpack(keyspace, list, listpack.load(bytes, start, end).block);
   return true;
 }
 
@@ -228,28 +227,36 @@ function listReader(readPart: PartReader): ValueReader {
 }
 
 /** As in Valkey, a list that was one ziplist stays a quicklist, however small it is. */
-function readZiplistList(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+function readZiplistList(
+  keyspace: Keyspace,
+  reader: RdbReader,
+  metadata: KeyMetadata,
+): Reading<Ref> {
   return readList(keyspace, reader, metadata, readZiplistElements, 1, false);
 }
 
-function readList(
+const newListView = (keyspace: Keyspace): Quicklist =>
+  new Quicklist(keyspace, listsOf(keyspace).nodes);
+
+function* readList(
   keyspace: Keyspace,
   reader: RdbReader,
   metadata: KeyMetadata,
   readPart: PartReader,
   parts: number,
   mayPack: boolean,
-): Ref {
-  const list = listsOf(keyspace).newQuicklist();
-  let valid = !reader.failed;
-  for (let i = 0; i < parts && valid; i++) valid = readPart(keyspace, list, reader);
-  if (valid && list.length > 0) {
+): Reading<Ref> {
+  if (reader.failed) return NONE;
+  const list = reader.own(keyspace, newListView).open(listsOf(keyspace).newQuicklist().head);
+  const reading = readEach(reader, parts, () => readPart(keyspace, list, reader));
+  if (!(yield* filling(list, reading))) return NONE;
+  if (list.length > 0) {
     const block = mayPack ? listsOf(keyspace).pack(list, 1) : NONE;
     if (block !== NONE) return createList(keyspace, Encoding.listpack, block, metadata);
     return createList(keyspace, Encoding.quicklist, list.head, metadata);
   }
   list.free();
-  return valid ? reader.empty() : NONE;
+  return reader.empty();
 }
 
 function createList(
@@ -276,17 +283,19 @@ const AOF_WRITER: ValueRewriter = {
   },
   freeze(keyspace, ref) {
     const lists = listsOf(keyspace);
-    const copy = frozenCopy(lists, ref);
+    const copy = frozenCopy(keyspace, ref);
     if (copy === null) return null;
     return {
       *parts(key, out) {
         const { head, length } = copy;
         const batch = new Batch(out, 'RPUSH', key, length, 1);
-        for (let from = 0; from < length; from += ELEMENTS_AT_ONCE) {
+        for (let from = 0; from < length; ) {
           // Opened anew each time, as defragmentation may have moved blocks.
           const cursor = new ListCursor(lists.nodes).openQuicklist(copy.open(head));
           let more = cursor.moveTo(from);
-          for (let i = 0; more && i < ELEMENTS_AT_ONCE; i++, more = cursor.next()) {
+          const stop = from + ELEMENTS_AT_ONCE;
+          const end = out.out.size + PART_BYTES;
+          for (; more && from < stop && out.out.size < end; from++, more = cursor.next()) {
             cursor.read();
             batch.next();
             out.wordOf(cursor.source, cursor.start, cursor.end);

@@ -1,4 +1,5 @@
 /** The format of a module's type, made from what the module declares; and the data of modules that is in no key. */
+
 import type { Call } from '../../datatypes/command/call.js';
 import type { HeapGuard } from '../../datatypes/heap.js';
 import { RenameHooks } from '../../datatypes/keys/rename-copy-move.js';
@@ -23,6 +24,7 @@ import {
 } from '../rdb/modules.js';
 import { Opcode } from '../rdb/opcodes.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, type Reading } from '../rdb/reading.js';
 import { RdbWriter } from '../rdb/writer.js';
 import type { AofRequests } from './aof-requests.js';
 import { Digest } from './digest.js';
@@ -45,7 +47,7 @@ export interface ValueType<Value extends Collection = Collection> {
   save(value: Value, out: ModuleWriter): Generator<void, void>;
   /**
    * Reads a value that `save` wrote in the given `version`. If the data is invalid, it must free its allocations and
-   * throw.
+   * throw. All parts are buffered before the call, unless the function was made by `incrementalLoad`.
    */
   load(keyspace: Keyspace, reader: ModuleReader, version: number): Value;
   /**
@@ -68,6 +70,18 @@ export interface ValueType<Value extends Collection = Collection> {
    * change other keys.
    */
   renamed?(call: Call): NoPromise;
+}
+
+/** The resumable form of `ValueType.load`. @internal */
+export type LoadSteps<Value extends Collection = Collection> = (
+  keyspace: Keyspace,
+  reader: ModuleReader,
+  version: number,
+) => Reading<Value>;
+
+/** The steps of a `load` that has them: see `modules/incremental-load.ts`. @internal */
+export function loadStepsOf({ load }: ValueType): LoadSteps | undefined {
+  return (load as { steps?: LoadSteps }).steps;
 }
 
 /** Module data that is stored in RDB files but does not belong to a key. */
@@ -147,24 +161,23 @@ export class ModuleFormats {
   }
 
   /** Reads a value of any module. */
-  read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+  *read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Reading<Ref> {
     const id = reader.length64();
     if (reader.failed) return NONE;
     const name = moduleTypeName(id);
     const index = this.types.findIndex((type) => type.name === name);
     const type = this.types[index];
     if (type === undefined) return reader.refuse(noSuchModuleType(id));
-    const parts = ModuleReader.take(reader, keyspace.heap);
-    if (parts === null) return NONE;
+    const parts = new ModuleReader(reader, keyspace.heap);
+    const version = moduleTypeVersion(id);
+    const steps = loadStepsOf(type);
+    if (steps === undefined) yield* parts.waitFor(Infinity);
     let value: Collection;
     try {
-      value = type.load(keyspace, parts, moduleTypeVersion(id));
+      value = steps ? yield* steps(keyspace, parts, version) : type.load(keyspace, parts, version);
+      yield* filling(value, expectEnd(parts));
     } catch (error) {
       return reader.refuse(unreadable(name, error));
-    }
-    if (parts.remaining > 0) {
-      value.free();
-      return reader.refuse(unreadable(name, 'the value has more parts than the module read'));
     }
     const { key, keyStart, keyEnd, expireAtMs, access } = metadata;
     const code = (FIRST_MODULE_TYPE + index) as Type;
@@ -204,7 +217,11 @@ export class ModuleFormats {
    *
    * @param later - Gets the loading instead, while the server still has its old data.
    */
-  readAuxiliarySection(reader: RdbReader, heap: HeapGuard, later?: AuxiliaryLoad[]): string | null {
+  *readAuxiliarySection(
+    reader: RdbReader,
+    heap: HeapGuard,
+    later?: AuxiliaryLoad[],
+  ): Reading<string | null> {
     const id = reader.length64();
     if (reader.failed) return null;
     const name = moduleTypeName(id);
@@ -212,8 +229,8 @@ export class ModuleFormats {
     if (data === undefined) {
       return `The RDB file contains AUX module data I can't load: no matching module '${name}'`;
     }
-    const parts = ModuleReader.take(reader, heap);
-    if (parts === null) return reader.failed ? null : unreadable(name, reader.reason);
+    const parts = new ModuleReader(reader, heap);
+    yield* parts.waitFor(Infinity);
     const load = () => {
       try {
         parts.unsigned();
@@ -228,6 +245,11 @@ export class ModuleFormats {
     later.push(load);
     return null;
   }
+}
+
+function* expectEnd(parts: ModuleReader): Reading<void> {
+  if (yield* parts.waitFor(1))
+    throw new RangeError('the value has more parts than the module read');
 }
 
 function noSuchModuleType(id: bigint): string {

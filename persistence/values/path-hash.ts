@@ -2,19 +2,26 @@
  * The format of path hashes. In RDB: the number of paths; then each path, the number of its fields, and each field and
  * its value.
  */
+
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { FieldVisitor, StoredPath } from '../../datatypes/path-hash/path.js';
 import { NO_PREFIX, PathHash } from '../../datatypes/path-hash/value.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
-import { filled } from '../../datatypes/store/collection.js';
 import { Encoding, Type } from '../../datatypes/store/entry.js';
+import { copied, NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import { Corruption } from '../rdb/corruption.js';
 import { NEWEST_RDB_VERSION } from '../rdb/dump-payload.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, type Reading, readEach, readWhole } from '../rdb/reading.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import type { AofRequests } from './aof-requests.js';
 import type { KeyMetadata, ValueFormat } from './format.js';
-import { FROZEN_FROM_ELEMENTS, isCollectionFrom } from './frozen-value.js';
+import {
+  FROZEN_FROM_ELEMENTS,
+  isCollectionFrom,
+  PART_BYTES,
+  SIZE_SAMPLES,
+} from './frozen-value.js';
 
 const RDB_PATH_HASH = 23;
 /** About how many fields one part of a frozen value has. */
@@ -28,10 +35,13 @@ function* inParts(
   let visited = 0;
   for (const path of value.withPrefix(NO_PREFIX)) {
     const visit = begin(path);
+    // A long field counts as several.
+    const weight = Math.ceil((path.bytes(SIZE_SAMPLES) / path.size / PART_BYTES) * FIELDS_PER_PART);
+    const count = Math.ceil(FIELDS_PER_PART / weight);
     let cursor = 0;
     do {
-      cursor = path.scan(cursor, FIELDS_PER_PART, visit);
-      visited += Math.min(path.size, FIELDS_PER_PART);
+      cursor = path.scan(cursor, count, visit);
+      visited += Math.min(path.size, count) * weight;
       if (visited < FIELDS_PER_PART) continue;
       visited = 0;
       yield;
@@ -67,31 +77,30 @@ function frozen(keyspace: Keyspace, ref: Ref): PathHash | null {
   return keyspace.collection(ref, PathHash).duplicate();
 }
 
-/** Reads one path into `value`. Invalid bytes leave their mark in `reader`. */
-function readPath(reader: RdbReader, value: PathHash): void {
-  const name = reader.string();
-  const count = reader.length();
-  if (name === null || reader.failed) return;
-  if (count === 0) reader.refuse(Corruption.emptyPath);
-  else if (value.find(name) !== null) reader.refuse(Corruption.duplicatePaths);
-  for (let i = 0; i < count && reader.reason === null; i++) {
-    const [field, text] = [reader.string(), reader.string()];
-    if (field === null || text === null) return;
-    if (!value.set(name, field, text)) reader.refuse(Corruption.duplicateFields);
+function* readPaths(reader: RdbReader, value: PathHash, count: number): Reading<boolean> {
+  for (let i = 0; i < count; i++) {
+    const { name, fields } = yield* readWhole(reader, () => ({
+      name: copied(reader.string() ?? NO_BYTES),
+      fields: reader.length(),
+    }));
+    if (fields === 0) return reader.reject(Corruption.emptyPath);
+    if (value.find(name) !== null) return reader.reject(Corruption.duplicatePaths);
+    const isValid = yield* readEach(reader, fields, () => {
+      const field = reader.string();
+      const text = reader.string();
+      if (field === null || text === null) return false;
+      return value.set(name, field, text) || reader.reject(Corruption.duplicateFields);
+    });
+    if (!isValid) return false;
   }
+  return true;
 }
 
-function read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+function* read(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Reading<Ref> {
   const count = reader.length();
   if (reader.failed || count === 0) return reader.empty();
-  const isValid = () => !reader.failed && reader.reason === null;
-  const value = filled(keyspace.collections.viewer(Type.pathHash, PathHash).create(), (into) => {
-    for (let i = 0; i < count && isValid(); i++) readPath(reader, into);
-  });
-  if (!isValid()) {
-    value.free();
-    return NONE;
-  }
+  const value = keyspace.collections.viewer(Type.pathHash, PathHash).create();
+  if (!(yield* filling(value, readPaths(reader, value, count)))) return NONE;
   const { key, keyStart, keyEnd, expireAtMs, access } = metadata;
   const shape = { type: Type.pathHash, encoding: Encoding.pathHash, expireAtMs, access };
   return keyspace.entries.createCollection(key, keyStart, keyEnd, shape, value.head);

@@ -9,6 +9,7 @@ import { MemberTable } from '../../datatypes/store/encodings/member-table.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, type Reading, readEach } from '../rdb/reading.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
 import type { KeyMetadata, ValueFormat, ValueRewriter, ValueWriter } from './format.js';
@@ -98,19 +99,19 @@ function isDistinct(keyspace: Keyspace, set: SetValue, count: number): boolean {
   return distinct;
 }
 
-function readSetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+function* readSetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Reading<Ref> {
   const count = reader.length();
   if (reader.failed || count === 0) return reader.empty();
   const packs = count <= keyspace.settings.setMaxIntsetEntries;
   const encoding = packs ? Encoding.intset : Encoding.hashtable;
   const set = new SetValue(keyspace).begin(encoding, reader.plausible(count));
-  for (let i = 0; i < count; i++) {
-    if (!reader.text() || !set.add(reader.textBytes, reader.textStart, reader.textEnd)) {
-      set.drop();
-      return reader.failed ? NONE : reader.refuse(Corruption.duplicateMembers);
-    }
-  }
-  return entryOf(keyspace, set, metadata);
+  const members = readEach(reader, count, () => {
+    if (!reader.text()) return false;
+    const isNew = set.add(reader.textBytes, reader.textStart, reader.textEnd);
+    return isNew || reader.reject(Corruption.duplicateMembers);
+  });
+  const isValid = yield* filling({ free: () => set.drop() }, members);
+  return isValid ? entryOf(keyspace, set, metadata) : NONE;
 }
 
 const AOF_WRITER: ValueRewriter = {

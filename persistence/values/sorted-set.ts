@@ -11,6 +11,7 @@ import {
   copyToLarge,
   type EncodedValue,
   encodeSortedSet,
+  mayBePacked,
   newLargeSet,
   openSortedSet,
 } from '../../datatypes/sorted-set/value.js';
@@ -24,6 +25,7 @@ import { formatScientific, formatShortest } from '../../protocol/bytes/doubles.j
 import { Corruption } from '../rdb/corruption.js';
 import { finishDump } from '../rdb/dump-payload.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, readEach } from '../rdb/reading.js';
 import { RdbWriter } from '../rdb/writer.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
@@ -153,18 +155,19 @@ function readTextScore(reader: RdbReader): number {
   return number === null ? NaN : Number(number[0]);
 }
 
+const newSetView = (keyspace: Keyspace): LargeSortedSet => new LargeSortedSet(keyspace);
+
 /** Makes a reader of members with scores. */
 function memberReader(readScore: ScoreReader): ValueReader {
-  return (keyspace, reader, metadata) => {
+  return function* (keyspace, reader, metadata) {
     const count = reader.length();
     if (reader.failed || count === 0) return reader.empty();
-    const set = newLargeSet(keyspace, (empty) => empty.reserve(reader.plausible(count)));
-    if (!addMembers(set, count, reader, readScore)) {
-      set.free();
-      return NONE;
-    }
+    const { head } = newLargeSet(keyspace, (empty) => empty.reserve(reader.plausible(count)));
+    const set = reader.own(keyspace, newSetView).open(head);
+    const members = readEach(reader, count, () => readMember(set, reader, readScore));
+    if (!(yield* filling(set, members))) return NONE;
     const large = { encoding: Encoding.skiplist, value: set.head };
-    const mayPack = negativeZeroMember(set) === null;
+    const mayPack = mayBePacked(keyspace, count, 0) && negativeZeroMember(set) === null;
     return entryOf(keyspace, mayPack ? encodeSortedSet(keyspace, set) : large, metadata);
   };
 }
@@ -182,25 +185,17 @@ function negativeZeroMember(set: SortedSet): Uint8Array | null {
   return member;
 }
 
-/** Reads `count` members into an empty set. Returns false when a score is not a number or a member occurs twice. */
-function addMembers(
-  set: LargeSortedSet,
-  count: number,
-  reader: RdbReader,
-  readScore: ScoreReader,
-): boolean {
-  for (let i = 0; i < count; i++) {
-    if (!reader.text()) return false;
-    const { textBytes, textStart, textEnd } = reader;
-    const score = readScore(reader);
-    if (reader.failed) return false;
-    const isNumber = !Number.isNaN(score);
-    if (!isNumber || !Number.isNaN(set.find(textBytes, textStart, textEnd))) {
-      reader.refuse(isNumber ? Corruption.duplicateScores : Corruption.notANumber);
-      return false;
-    }
-    set.insert(textBytes, textStart, textEnd, score);
+/** Returns false when the score is not a number or the set already has the member. */
+function readMember(set: LargeSortedSet, reader: RdbReader, readScore: ScoreReader): boolean {
+  if (!reader.text()) return false;
+  const { textBytes, textStart, textEnd } = reader;
+  const score = readScore(reader);
+  if (reader.failed) return false;
+  if (Number.isNaN(score)) return reader.reject(Corruption.notANumber);
+  if (!Number.isNaN(set.find(textBytes, textStart, textEnd))) {
+    return reader.reject(Corruption.duplicateScores);
   }
+  set.insert(textBytes, textStart, textEnd, score);
   return true;
 }
 

@@ -7,6 +7,7 @@ import { type ConsumerGroup, UNKNOWN_READ } from '../../datatypes/stream/group.j
 import type { Stream } from '../../datatypes/stream/value.js';
 import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 import type { AofRequests, RequestParts } from './aof-requests.js';
+import { PART_BYTES } from './frozen-value.js';
 
 /** Number of entries or pending IDs that are visited in one step. */
 const ITEMS_PER_PART = 64;
@@ -41,7 +42,7 @@ class StreamRewrite {
 
   /** Counts an item. Returns true when a step is complete. */
   private isPartFull(): boolean {
-    return ++this.visited % ITEMS_PER_PART === 0;
+    return ++this.visited % ITEMS_PER_PART === 0 || this.out.out.size >= PART_BYTES;
   }
 
   private *findOrphans(): RequestParts {

@@ -3,11 +3,13 @@
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { stringEncoding } from '../../datatypes/store/encodings/string-encoding.js';
-import { NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
+import { Encoding, NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
 import type { RdbReader } from '../rdb/reader.js';
+import { filling, type Reading } from '../rdb/reading.js';
+import { StringStream } from '../rdb/string-stream.js';
 import type { Digest } from './digest.js';
 import type { KeyMetadata, ValueFormat, ValueRewriter, ValueWriter } from './format.js';
-import { FROZEN_FROM_BYTES, frozenString, STRING_PART_BYTES } from './frozen-value.js';
+import { FROZEN_FROM_BYTES, frozenString, PART_BYTES } from './frozen-value.js';
 
 const RDB_STRING = 0;
 
@@ -24,8 +26,14 @@ const RDB_WRITER: ValueWriter = {
   },
 };
 
-function readStringValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {
+function readStringValue(
+  keyspace: Keyspace,
+  reader: RdbReader,
+  metadata: KeyMetadata,
+): Ref | Reading<Ref> {
   const { entries } = keyspace;
+  const long = reader.longString();
+  if (long !== null) return readLongString(keyspace, new StringStream(reader, long), metadata);
   if (!reader.text()) return NONE;
   const { textBytes, textStart, textEnd } = reader;
   const { key, keyStart, keyEnd, expireAtMs, access } = metadata;
@@ -36,6 +44,22 @@ function readStringValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMet
   const ref = entries.create(key, keyStart, keyEnd, string, encoding, expireAtMs, access, length);
   const view = viewOf(keyspace, ref);
   entries.write(view.block, view.start, textBytes, textStart, length);
+  return ref;
+}
+
+function* readLongString(
+  keyspace: Keyspace,
+  text: StringStream,
+  metadata: KeyMetadata,
+): Reading<Ref> {
+  const { entries } = keyspace;
+  const { key, keyStart, keyEnd, expireAtMs, access } = metadata;
+  const { raw } = Encoding;
+  const { length } = text;
+  const ref = entries.create(key, keyStart, keyEnd, Type.string, raw, expireAtMs, access, length);
+  const { bytes, start } = viewOf(keyspace, ref);
+  const entry = { free: () => keyspace.releaseEntry(ref) };
+  yield* filling(entry, text.readInto(bytes.subarray(start, start + length)));
   return ref;
 }
 
@@ -57,8 +81,8 @@ const AOF_WRITER: ValueRewriter = {
         out.word('SET');
         out.word(key);
         out.beginWord(length);
-        for (let at = start; at < end; at += STRING_PART_BYTES) {
-          out.append(bytes.subarray(at, Math.min(end, at + STRING_PART_BYTES)));
+        for (let at = start; at < end; at += PART_BYTES) {
+          out.append(bytes.subarray(at, Math.min(end, at + PART_BYTES)));
           yield;
         }
         out.endWord();

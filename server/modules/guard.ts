@@ -2,8 +2,10 @@
  * Stands between the server and the code of a user's module: it refuses promises, and reports exceptions. This file
  * guards events and types, guarded-host.ts commands. Built-in modules run without a guard.
  */
+import { loadOfSteps } from '../../modules/incremental-load.js';
 import type { ModuleState } from '../../modules/module.js';
 import type { AuxiliaryData, ValueType } from '../../persistence/values/module.js';
+import { type LoadSteps, loadStepsOf } from '../../persistence/values/module.js';
 import { Misuse, withoutPromise } from '../../protocol/misuse.js';
 import type { ServerContext } from '../context/context.js';
 import { ownRefusal } from './declaration.js';
@@ -75,6 +77,7 @@ export class Guard {
       terms,
       version,
     } = type;
+    const steps = loadStepsOf(type);
     return {
       name,
       version,
@@ -97,6 +100,7 @@ export class Guard {
           withoutPromise(`load of ${name}`, value, (error) => this.log(error));
           throw new Misuse(`load of ${name} must return a Collection`);
         }),
+      ...(steps && { load: loadOfSteps(this.loadSteps(`load of ${name}`, steps)) }),
       ...(rewrite && {
         rewrite: (value, key, out) =>
           this.inParts(`rewrite of ${name}`, out, (lent) => rewrite.call(type, value, key, lent)),
@@ -168,6 +172,22 @@ export class Guard {
     } finally {
       loan.isOver = true;
     }
+  }
+
+  /** As `lending`, for the steps of an incremental load. */
+  private loadSteps(what: string, steps: LoadSteps): LoadSteps {
+    const report = (error: unknown) => this.report(error);
+    return function* (keyspace, reader, version) {
+      const loan = new Loan(what);
+      try {
+        return yield* steps(keyspace, loan.lend(reader), version);
+      } catch (error) {
+        report(error);
+        throw error;
+      } finally {
+        loan.isOver = true;
+      }
+    };
   }
 
   private report(error: unknown): void {

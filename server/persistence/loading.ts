@@ -95,6 +95,8 @@ export class Loading {
   private generation = 0;
   /** Whether the server starts with this data. */
   private isStarting = false;
+  /** The latest loader of the load in progress. */
+  private loader: RdbLoader | null = null;
 
   constructor(context: ServerContext, parts: LoadingParts) {
     this.context = context;
@@ -179,6 +181,8 @@ export class Loading {
   /** Cancels a sliced load: it throws before its next slice, and changes nothing more. */
   cancel(): void {
     this.generation++;
+    this.loader?.abandon();
+    this.loader = null;
   }
 
   /** The number to give to `pause` for the load in progress. */
@@ -282,6 +286,7 @@ export class Loading {
       namesKeys: !this.context.config.values.hideUserDataFromLog,
     });
     loader.bytesLeft = this.totalBytes || Infinity;
+    this.loader = loader;
     return loader;
   }
 

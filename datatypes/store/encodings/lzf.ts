@@ -65,13 +65,28 @@ export class LzfCompressor {
     at: number,
     limit: number,
   ): number {
+    return this.compressTo(input, start, end, output, at, limit);
+  }
+
+  /** Like `compress`, but `output` may also be a function that receives each piece of the result. @internal */
+  compressTo(
+    input: Uint8Array,
+    start: number,
+    end: number,
+    output: Uint8Array | ((bytes: Uint8Array, start: number, end: number) => void),
+    at: number,
+    limit: number,
+  ): number {
     const { wasm, memory, state } = this;
     if (this.nextPlace + end - start >= PLACE_END) this.forgetPositions();
     let firstPlace = this.nextPlace;
     let size = 0;
     let left = end - start;
     // Addresses: of the first byte, the next one to search, the first that is not yet written, the end of the window.
-    let [first, next, unwritten, filled] = [WINDOW, WINDOW, WINDOW, WINDOW];
+    let first = WINDOW;
+    let next = WINDOW;
+    let unwritten = WINDOW;
+    let filled = WINDOW;
     for (;;) {
       const count = Math.min(left, WINDOW + WINDOW_BYTES - filled);
       copyBytes(input, end - left, end - left + count, memory, filled);
@@ -97,7 +112,8 @@ export class LzfCompressor {
       const runs = left === 0 ? filled : next - ((next - unwritten) % LITERALS_MAX);
       out = wasm.literals(unwritten, runs, out);
       if (out > limitAt) return 0;
-      copyBytes(memory, OUTPUT, out, output, at + size);
+      if (typeof output === 'function') output(memory, OUTPUT, out);
+      else copyBytes(memory, OUTPUT, out, output, at + size);
       size += out - OUTPUT;
       if (left === 0) return size;
       const passed = next - KEPT_BYTES - WINDOW;
@@ -137,6 +153,7 @@ const STEP_BYTES = 8;
  * Decompresses a range to `output`, from `at` on.
  *
  * @param length - The expected size of the output.
+ * @param first - Where the output begins that the input may refer to, if it continues an earlier range.
  * @returns Whether the input was valid, and gave exactly `length` bytes. Even if not, nothing is read or written out of
  *   bounds.
  */
@@ -147,6 +164,7 @@ export function lzfDecompress(
   output: DataView,
   at: number,
   length: number,
+  first = at,
 ): boolean {
   const outputEnd = at + length;
   if (outputEnd > output.byteLength || end > input.byteLength) return false;
@@ -172,7 +190,7 @@ export function lzfDecompress(
     if (i >= end) return false;
     const distance = (((control & 31) << 8) | input.getUint8(i++)) + 1;
     const room = outputEnd - out - count;
-    if (out - distance < at || room < 0) return false;
+    if (out - distance < first || room < 0) return false;
     // A repeated pattern is a reference into its own output: a word can only be read once all of it is written.
     if (room >= STEP_BYTES && distance >= 4)
       copyInSteps(output, out - distance, output, out, count);
@@ -181,6 +199,31 @@ export function lzfDecompress(
     out += count;
   }
   return out === outputEnd;
+}
+
+/** Finds the longest part at the start of a range that can be decompressed by itself, to at most `maxLength` bytes. */
+export function lzfPrefix(
+  input: DataView,
+  start: number,
+  end: number,
+  maxLength: number,
+): { readonly size: number; readonly length: number } {
+  let at = start;
+  let length = 0;
+  while (at + RUN_SIZE_MIN <= end) {
+    const control = input.getUint8(at);
+    const isRun = control < LITERALS_MAX;
+    let count = isRun ? control + 1 : (control >>> 5) + 2;
+    let next = isRun ? at + 1 + count : at + 2;
+    if (!isRun && count === 9) {
+      count += input.getUint8(at + 1);
+      next++;
+    }
+    if (next > end || length + count > maxLength) break;
+    at = next;
+    length += count;
+  }
+  return { size: at - start, length };
 }
 
 function copyInSteps(from: DataView, start: number, to: DataView, at: number, count: number): void {

@@ -20,10 +20,10 @@ import { StreamId } from './stream-id.js';
 
 const TWO_32 = 2 ** 32;
 
-const EntryFlag = { deleted: 1, sameFields: 2 } as const;
+export const EntryFlag = { deleted: 1, sameFields: 2 } as const;
 
 /** The elements of an entry besides its fields and values: the flags and two for the ID. */
-const FIXED_ELEMENTS = 3;
+export const FIXED_ELEMENTS = 3;
 
 /**
  * The fields and values of a new entry, alternating: `bytes[starts[i], ends[i])` for `i` from `from` on, up to but not
@@ -312,68 +312,4 @@ export class StreamNode {
   readValue(): void {
     this.listpack.readText(this.value);
   }
-}
-
-/**
- * Validates a node from a DUMP payload or a file, whose listpack is valid: it must have at least one entry, live or
- * deleted, its entries must be complete, and its counts correct.
- *
- * @returns The number of live entries, or -1 if it is not a valid node.
- */
-export function checkStreamNode(listpack: Listpack): number {
-  const count = integerAt(listpack, listpack.first());
-  let p = count < 0 ? 0 : listpack.next(listpack.first());
-  const deleted = integerAt(listpack, p);
-  p = deleted < 0 ? 0 : listpack.next(p);
-  const masterCount = integerAt(listpack, p);
-  if (masterCount < 0) return -1;
-  p = skip(listpack, p, masterCount + 1);
-  if (p === 0 || integerAt(listpack, p) !== 0) return -1;
-  let live = 0;
-  let dead = 0;
-  for (p = listpack.next(p); p !== 0; p = listpack.next(p)) {
-    const flags = integerAt(listpack, p);
-    if (flags < 0) return -1;
-    if ((flags & EntryFlag.deleted) === 0) live++;
-    else dead++;
-    p = endOfEntry(listpack, p, flags, masterCount);
-    if (p === 0) return -1;
-  }
-  return live === count && dead === deleted && live + dead > 0 ? count : -1;
-}
-
-/** Returns the position of the last element of the entry at `p`, or 0 if it is not complete. */
-function endOfEntry(listpack: Listpack, p: number, flags: number, masterCount: number): number {
-  let at = p;
-  for (let i = 0; i < 2; i++) {
-    at = listpack.next(at);
-    if (at === 0) return 0;
-    listpack.read(at);
-    if (!listpack.isInteger) return 0;
-  }
-  let elements = masterCount + FIXED_ELEMENTS;
-  let skipped = masterCount + 1;
-  if ((flags & EntryFlag.sameFields) === 0) {
-    at = listpack.next(at);
-    const own = integerAt(listpack, at);
-    if (own < 0) return 0;
-    elements = own * 2 + FIXED_ELEMENTS + 1;
-    skipped = own * 2 + 1;
-  }
-  at = skip(listpack, at, skipped);
-  return at !== 0 && integerAt(listpack, at) === elements ? at : 0;
-}
-
-/** Returns the integer at `p`, or -1 if `p` is 0 or has no safe integer. Negative ones are invalid to all callers. */
-function integerAt(listpack: Listpack, p: number): number {
-  if (p === 0) return -1;
-  listpack.read(p);
-  return listpack.isInteger && Number.isSafeInteger(listpack.integer) ? listpack.integer : -1;
-}
-
-/** Returns the position `count` elements after `p`, or 0 if there are fewer. */
-function skip(listpack: Listpack, p: number, count: number): number {
-  let at = p;
-  for (let i = 0; i < count && at !== 0; i++) at = listpack.next(at);
-  return at;
 }

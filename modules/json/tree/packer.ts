@@ -107,16 +107,26 @@ export class Packer extends GrowingBytes {
   close(at: number, isObject: boolean, count: number, capacity: number): void {
     const length = this.used - at - CONTAINER_HEADER;
     if (count > 0 && (length > MAX_INLINE_BYTES || this.lastLargeAt > at)) {
-      const segments: SegmentList = [];
-      this.moveToSegments(segments, at + CONTAINER_HEADER, isObject);
-      this.used = at;
-      return this.large(segments, isObject, count, capacity);
+      return this.closeLarge(at, [], isObject, count, capacity);
     }
     const { bytes } = this;
     bytes[at] = isObject ? OBJECT : ARRAY;
     writeUint16(bytes, at + 1, length);
     writeUint16(bytes, at + 3, count);
     writeUint16(bytes, at + 5, Math.min(capacity, MAX_INLINE_CAPACITY));
+  }
+
+  /** Ends a container as a large one. Its first children may already have been moved to `segments`. */
+  closeLarge(
+    at: number,
+    segments: SegmentList,
+    isObject: boolean,
+    count: number,
+    capacity: number,
+  ): void {
+    this.moveToSegments(segments, at + CONTAINER_HEADER, isObject);
+    this.used = at;
+    this.large(segments, isObject, count, capacity);
   }
 
   /** Takes the children from `from` on out of the buffer, and appends them to `segments`. */

@@ -39,12 +39,12 @@ export class JsonReader {
   /** How many containers are nested in the value that was read last. */
   depth = 0;
 
-  private readonly transaction: TreeTransaction;
+  protected readonly transaction: TreeTransaction;
   private readonly escapes = new EscapeReader();
-  private text: Uint8Array = new Uint8Array(0);
-  private at = 0;
-  private end = 0;
-  private maxDepth = 0;
+  protected text: Uint8Array = new Uint8Array(0);
+  protected at = 0;
+  protected end = 0;
+  protected maxDepth = 0;
 
   constructor(transaction: TreeTransaction) {
     this.transaction = transaction;
@@ -57,19 +57,23 @@ export class JsonReader {
    * @throws {Refusal} INVALID_JSON, TOO_DEEP.
    */
   read(text: Uint8Array, start: number, end: number, maxDepth: number): Node {
-    this.text = text;
-    this.at = start;
-    this.end = end;
-    this.maxDepth = maxDepth;
-    this.depth = 0;
-    if (this.peek() >= 0x80) for (const byte of BYTE_ORDER_MARK) this.skip(byte);
+    this.begin(text, start, end, maxDepth);
     const at = this.packer.used;
     this.value(0);
     if (this.afterSpaces() > 0) throw INVALID_JSON;
     return this.packer.finishArgument(at);
   }
 
-  private value(depth: number): void {
+  protected begin(text: Uint8Array, start: number, end: number, maxDepth: number): void {
+    this.text = text;
+    this.at = start;
+    this.end = end;
+    this.maxDepth = maxDepth;
+    this.depth = 0;
+    if (this.peek() >= 0x80) for (const byte of BYTE_ORDER_MARK) this.skip(byte);
+  }
+
+  protected value(depth: number): void {
     const first = this.afterSpaces();
     if (first === QUOTE) this.string();
     else if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
@@ -83,25 +87,33 @@ export class JsonReader {
   private container(isObject: boolean, depth: number): void {
     if (depth > this.maxDepth) throw TOO_DEEP;
     if (depth > this.depth) this.depth = depth;
-    const { packer } = this;
-    const start = packer.open();
+    const start = this.packer.open();
     const closer = isObject ? CLOSE_OBJECT : CLOSE_ARRAY;
     let count = 0;
     this.at++;
     if (this.afterSpaces() !== closer) {
       do {
-        if (isObject) {
-          if (this.afterSpaces() !== QUOTE) throw INVALID_JSON;
-          this.string();
-          if (this.afterSpaces() !== COLON) throw INVALID_JSON;
-          this.at++;
-        }
+        if (isObject) this.name();
         this.value(depth);
         count++;
         this.afterSpaces();
       } while (this.skip(COMMA));
     }
     if (!this.skip(closer)) throw INVALID_JSON;
+    this.close(start, isObject, count);
+  }
+
+  /** Reads the name of a member, and the colon. */
+  protected name(): void {
+    if (this.afterSpaces() !== QUOTE) throw INVALID_JSON;
+    this.string();
+    if (this.afterSpaces() !== COLON) throw INVALID_JSON;
+    this.at++;
+  }
+
+  /** Ends a container whose children are all in the packer. */
+  protected close(start: number, isObject: boolean, count: number): void {
+    const { packer } = this;
     const capacity = initialCapacity(count, isObject);
     const first = start + CONTAINER_HEADER;
     if (isObject && mayRepeatNames(packer.bytes, first, count))
@@ -110,7 +122,7 @@ export class JsonReader {
   }
 
   /** Merges members with the same name: the last value takes the place of the first. Returns how many are left. */
-  private mergeMembers(start: number, count: number): number {
+  protected mergeMembers(start: number, count: number): number {
     const { packer, transaction } = this;
     const bytes = Buffer.from(packer.bytes.subarray(start, packer.used));
     const offsets = new Uint32Array(count);
@@ -218,14 +230,14 @@ export class JsonReader {
     return this.at < this.end ? (this.text[this.at] as number) : END;
   }
 
-  private skip(byte: number): boolean {
+  protected skip(byte: number): boolean {
     if (this.peek() !== byte) return false;
     this.at++;
     return true;
   }
 
   /** Skips white space, and returns the next byte. */
-  private afterSpaces(): number {
+  protected afterSpaces(): number {
     for (; ; this.at++) {
       const byte = this.peek();
       if (byte > 0x20) return byte;
