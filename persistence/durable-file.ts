@@ -56,7 +56,7 @@ export class BufferPool {
   add({ buffer }: Uint8Array): void {
     const { byteLength } = buffer;
     if (byteLength < SMALLEST_SPARE_BYTES || byteLength > MAX_SPARE_BYTES) return;
-    if (this.buffers.length < MAX_SPARES) this.buffers.push(new Uint8Array(buffer));
+    if (this.buffers.length < MAX_SPARES) this.buffers.push(Buffer.from(buffer));
   }
 
   take(): Uint8Array | undefined {
@@ -94,8 +94,7 @@ export class BlockingFile implements SnapshotSink {
   write(bytes: Uint8Array): void {
     attempt('write', () => {
       writeWhole(this.file, bytes);
-      if (bytes.buffer.byteLength >= SMALLEST_SPARE_BYTES)
-        this.spare = new Uint8Array(bytes.buffer);
+      if (bytes.buffer.byteLength >= SMALLEST_SPARE_BYTES) this.spare = Buffer.from(bytes.buffer);
       this.unsyncedBytes += bytes.length;
       if (!this.options.syncsInPieces || this.unsyncedBytes < SYNC_EVERY_BYTES) return;
       this.file.sync();

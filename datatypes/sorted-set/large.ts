@@ -121,11 +121,12 @@ export class LargeSortedSet extends Collection implements SortedSet {
     });
   }
 
-  /** Adds a member that `find` has just not found. */
-  addToDict(bytes: Uint8Array, start: number, end: number, score: number): void {
+  /** Adds a member that `find` has just not found. Returns its element. */
+  addToDict(bytes: Uint8Array, start: number, end: number, score: number): Ref {
     this.found = this.createElement(bytes, start, end, score);
     try {
       this.dict.insert(this.foundHash, this.found);
+      return this.found;
     } catch (error) {
       this.release(this.found);
       throw error;
@@ -209,6 +210,11 @@ export class LargeSortedSet extends Collection implements SortedSet {
     this.dict.replace(foundHash, found, this.found);
     this.release(found);
     this.tree.insert(score, this.found);
+  }
+
+  /** Adds elements from `addToDict` to the tree. */
+  addToTree(elements: readonly Ref[]): void {
+    this.tree.insertAll(elements);
   }
 
   /** Builds the tree from the elements of the Dict. */

@@ -96,6 +96,18 @@ export const apply = (operation: WasmCode, ...operands: readonly WasmCode[]): Wa
   operands,
   operation,
 ];
+/** Runs `body` if `condition` is not 0. */
+export const provided = (condition: WasmCode, ...body: readonly WasmCode[]): WasmCode => [
+  ...condition,
+  ...when(...body),
+];
+/** Adds to a local. */
+export const increase = (local: number, by: WasmCode): WasmCode => [
+  get(local),
+  by,
+  int32.add,
+  set(local),
+];
 
 /** Ends a loop: adds `by` to a local, and runs the loop again while that is below the local `end`. */
 export const step = (local: number, by: number, end: number): WasmCode => [
@@ -139,6 +151,8 @@ export const int64 = {
 export const bits128 = {
   load: (offset: number): WasmCode => vector(0x00, at(offset)),
   store: (offset: number): WasmCode => vector(0x0b, at(offset)),
+  /** A vector with one byte from memory in each position. */
+  loadRepeatedByte: (offset: number): WasmCode => vector(0x07, at(offset)),
   /** Chooses bytes of the vector on the stack by their indexes. V8 compiles `swizzle` better than `shuffle`. */
   choose: (indexes: readonly number[]): WasmCode => [vector(0x0c, indexes), vector(0x0e)],
   /** A vector with the number on the stack in each of its four words. */

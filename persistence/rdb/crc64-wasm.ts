@@ -1,4 +1,4 @@
-/** The CRC-64 of long ranges, in WebAssembly: eight bytes at a time in 64-bit integers, which JavaScript lacks. */
+/** The CRC-64 of long ranges, in WebAssembly: 16 bytes at a time in 64-bit integers, which JavaScript lacks. */
 import {
   apply,
   assemble,
@@ -17,7 +17,8 @@ import {
 import { copyLong } from '../../protocol/bytes/native-copy.js';
 
 const TABLE_BYTES = 256 * 8;
-const SUM = 8 * TABLE_BYTES;
+const STEP_BYTES = 16;
+const SUM = STEP_BYTES * TABLE_BYTES;
 const PIECE = SUM + 64;
 const PIECE_BYTES = 64 * 1024;
 const PAGES = 2;
@@ -35,7 +36,14 @@ const entry = (k: number, half: number, by: number): WasmCode => {
   return apply(int64.load(k * TABLE_BYTES), offset);
 };
 
-/** update(end): adds the bytes from PIECE to `end`, a multiple of eight, to the checksum. */
+/** Looks up byte `i` of a step. The second eight bytes do not depend on the checksum, so the processor overlaps them. */
+const laterEntry = (i: number): WasmCode =>
+  apply(
+    int64.load((STEP_BYTES - 1 - i) * TABLE_BYTES),
+    apply(int32.shiftLeft, apply(int32.loadByte(i), get(AT)), constant(3)),
+  );
+
+/** update(end): adds the bytes from PIECE to `end`, a multiple of 16, to the checksum. */
 const update: WasmFunction = {
   name: 'update',
   parameters: 1,
@@ -47,12 +55,13 @@ const update: WasmFunction = {
       [get(NEXT), get(AT), int64.load(0), int64.xor, set(NEXT)],
       [get(NEXT), int32.ofInt64, set(LOW)],
       [apply(int64.shiftRight, get(NEXT), constant64(32)), int32.ofInt64, set(HIGH)],
-      [entry(7, LOW, -3), entry(6, LOW, 5), int64.xor],
-      [entry(5, LOW, 13), entry(4, LOW, 21), int64.xor, int64.xor],
-      [entry(3, HIGH, -3), entry(2, HIGH, 5), int64.xor],
-      [entry(1, HIGH, 13), entry(0, HIGH, 21), int64.xor, int64.xor],
+      [laterEntry(8), [9, 10, 11, 12, 13, 14, 15].map((i) => [laterEntry(i), int64.xor])],
+      [entry(15, LOW, -3), entry(14, LOW, 5), int64.xor],
+      [entry(13, LOW, 13), entry(12, LOW, 21), int64.xor, int64.xor, int64.xor],
+      [entry(11, HIGH, -3), entry(10, HIGH, 5), int64.xor],
+      [entry(9, HIGH, 13), entry(8, HIGH, 21), int64.xor, int64.xor],
       [int64.xor, set(NEXT)],
-      step(AT, 8, END),
+      step(AT, STEP_BYTES, END),
     ),
     [constant(0), get(NEXT), int64.store(SUM)],
   ],
@@ -72,7 +81,7 @@ export class Crc64Wasm {
   /**
    * Null if this process cannot run WebAssembly.
    *
-   * @param low - The low halves of the entries of all eight tables, in order.
+   * @param low - The low halves of the entries of the first eight tables, in order.
    */
   static make(low: Uint32Array, high: Uint32Array): Crc64Wasm | null {
     const exports = assemble<Exports>([update], PAGES);
@@ -89,13 +98,19 @@ export class Crc64Wasm {
       tables[2 * i] = low[i] as number;
       tables[2 * i + 1] = high[i] as number;
     }
+    // Each further table is the previous one, followed by a zero byte.
+    const entries = new BigUint64Array(buffer, 0, SUM / 8);
+    for (let i = low.length; i < entries.length; i++) {
+      const previous = entries[i - 256] as bigint;
+      entries[i] = (previous >> 8n) ^ (entries[Number(previous & 255n)] as bigint);
+    }
   }
 
-  /** Adds a range to the checksum, except for up to seven bytes at its end. Returns their offset. */
+  /** Adds a range to the checksum, except for up to 15 bytes at its end. Returns their offset. */
   update(bytes: Uint8Array, start: number, end: number): number {
     let at = start;
-    while (end - at >= 8) {
-      const count = Math.min(PIECE_BYTES, (end - at) & ~7);
+    while (end - at >= STEP_BYTES) {
+      const count = Math.min(PIECE_BYTES, end - at) & -STEP_BYTES;
       copyLong(bytes, at, at + count, this.memory, PIECE);
       this.exports.update(PIECE + count);
       at += count;

@@ -8,6 +8,10 @@
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
+import {
+  LzfDecompressor,
+  MAX_DECOMPRESSED_BYTES,
+} from '../../datatypes/store/encodings/lzf-decompressor.js';
 import { ByteViews, copied, NO_BYTES, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
@@ -28,6 +32,8 @@ const LEAST_ELEMENT_BYTES = 2;
 const MAX_INTEGER = 11;
 /** Decoded strings up to this size share scratch memory. */
 const SHARED_TEXT_BYTES = 64 * 1024;
+/** After this much output, WebAssembly is worth the time that it takes to instantiate it. */
+const WASM_FROM_BYTES = 256 * 1024;
 const TWO_32 = 2 ** 32;
 /** Timestamps are cut to this range, in which differences are exact. ms. */
 const MAX_TIMESTAMP_MS = 2 ** 52;
@@ -80,6 +86,8 @@ export class RdbReader {
   private scratch = scratchBytes(0);
   private keptScratch = scratchBytes(0);
   private readonly views = new ByteViews();
+  private decompressedBytes = 0;
+  private decompressor: LzfDecompressor | null = null;
   private readonly owned = new Map<unknown, unknown>();
 
   /** Starts reading `bytes[start, end)`. */
@@ -183,8 +191,10 @@ export class RdbReader {
   string(): Uint8Array | null {
     if (!this.text()) return null;
     const { textBytes, textStart, textEnd } = this;
-    if (textBytes !== this.scratch) return textBytes.subarray(textStart, textEnd);
-    return copied(textBytes, textStart, textEnd);
+    const isReused = textBytes === this.scratch || textBytes === this.decompressor?.bytes;
+    return isReused
+      ? copied(textBytes, textStart, textEnd)
+      : textBytes.subarray(textStart, textEnd);
   }
 
   /**
@@ -227,6 +237,7 @@ export class RdbReader {
   /** Keeps the bytes of the last `text` valid until this is called again. */
   keepText(): void {
     const { scratch } = this;
+    this.decompressor?.keepResult();
     this.scratch = this.keptScratch;
     this.keptScratch = scratch;
   }
@@ -335,16 +346,25 @@ export class RdbReader {
     }
     const at = this.take(packed);
     if (this.failed) return false;
-    const into = this.roomFor(length);
-    if (!lzfDecompress(this.view, at, at + packed, this.views.of(into), 0, length)) {
-      this.failed = true;
-      this.refuse(Corruption.lzf);
-      return false;
+    this.textStart = this.decompress(at, at + packed, length);
+    this.textEnd = this.textStart + length;
+    this.failed = this.textStart < 0;
+    return !this.failed || this.reject(Corruption.lzf);
+  }
+
+  /** Sets `textBytes`. Returns the offset of the result in it, or -1 if the input is invalid. */
+  private decompress(start: number, end: number, length: number): number {
+    if (this.decompressedBytes < WASM_FROM_BYTES) {
+      this.decompressedBytes += length;
+      if (this.decompressedBytes >= WASM_FROM_BYTES) this.decompressor = LzfDecompressor.make();
     }
-    this.textBytes = into;
-    this.textStart = 0;
-    this.textEnd = length;
-    return true;
+    const { decompressor } = this;
+    if (decompressor !== null && Math.max(end - start, length) <= MAX_DECOMPRESSED_BYTES) {
+      this.textBytes = decompressor.bytes;
+      return decompressor.decompress(this.bytes, start, end, length);
+    }
+    this.textBytes = this.roomFor(length);
+    return lzfDecompress(this.view, start, end, this.views.of(this.textBytes), 0, length) ? 0 : -1;
   }
 
   private roomFor(length: number): Uint8Array {

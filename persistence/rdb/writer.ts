@@ -39,7 +39,7 @@ export class RdbWriter {
   constructor(compressor: LzfCompressor | null, padsBackLengths = false) {
     this.compressor = compressor;
     this.padsBackLengths = padsBackLengths;
-    this.continueIn(new Uint8Array(FIRST_BYTES));
+    this.continueIn(Buffer.alloc(FIRST_BYTES));
   }
 
   /** Number of bytes written. */

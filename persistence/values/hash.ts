@@ -98,6 +98,7 @@ function packedEntry(keyspace: Keyspace, metadata: KeyMetadata, block: Ref): Ref
 }
 
 const newHashView = (): HashValue => new HashValue();
+const newListpackView = ({ arena }: Keyspace): Listpack => new Listpack(arena);
 
 /** Builds an entry from pairs. */
 export class HashBuilder {
@@ -107,7 +108,7 @@ export class HashBuilder {
   private readonly dropBeforeMs: number;
 
   constructor(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata, block = NONE) {
-    const value = block === NONE ? new Listpack(keyspace.arena).create().block : block;
+    const value = block === NONE ? reader.own(keyspace, newListpackView).create().block : block;
     const ref = packedEntry(keyspace, metadata, value);
     this.keyspace = keyspace;
     this.reader = reader;

@@ -25,7 +25,7 @@ import { formatScientific, formatShortest } from '../../protocol/bytes/doubles.j
 import { Corruption } from '../rdb/corruption.js';
 import { finishDump } from '../rdb/dump-payload.js';
 import type { RdbReader } from '../rdb/reader.js';
-import { filling, readEach } from '../rdb/reading.js';
+import { filling, type Reading, readEach } from '../rdb/reading.js';
 import { RdbWriter } from '../rdb/writer.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
@@ -51,6 +51,8 @@ const RDB_ZSET_2 = 5;
 const RDB_ZSET_ZIPLIST = 12;
 const RDB_ZSET_LISTPACK = 17;
 
+/** Members are added to the tree in batches of this size. */
+const SORTED_AT_ONCE = 256;
 const EMPTY_LISTPACK_BYTES = 7;
 const EMPTY_ZIPLIST_BYTES = 11;
 /** A score as text begins with its length. These lengths stand for special values. */
@@ -164,7 +166,7 @@ function memberReader(readScore: ScoreReader): ValueReader {
     if (reader.failed || count === 0) return reader.empty();
     const { head } = newLargeSet(keyspace, (empty) => empty.reserve(reader.plausible(count)));
     const set = reader.own(keyspace, newSetView).open(head);
-    const members = readEach(reader, count, () => readMember(set, reader, readScore));
+    const members = readMembers(set, count, reader, readScore);
     if (!(yield* filling(set, members))) return NONE;
     const large = { encoding: Encoding.skiplist, value: set.head };
     const mayPack = mayBePacked(keyspace, count, 0) && negativeZeroMember(set) === null;
@@ -185,18 +187,27 @@ function negativeZeroMember(set: SortedSet): Uint8Array | null {
   return member;
 }
 
-/** Returns false when the score is not a number or the set already has the member. */
-function readMember(set: LargeSortedSet, reader: RdbReader, readScore: ScoreReader): boolean {
-  if (!reader.text()) return false;
-  const { textBytes, textStart, textEnd } = reader;
-  const score = readScore(reader);
-  if (reader.failed) return false;
-  if (Number.isNaN(score)) return reader.reject(Corruption.notANumber);
-  if (!Number.isNaN(set.find(textBytes, textStart, textEnd))) {
-    return reader.reject(Corruption.duplicateScores);
-  }
-  set.insert(textBytes, textStart, textEnd, score);
-  return true;
+/** Reads `count` members into an empty set. Returns false when a score is not a number or a member occurs twice. */
+function readMembers(
+  set: LargeSortedSet,
+  count: number,
+  reader: RdbReader,
+  readScore: ScoreReader,
+): Reading<boolean> {
+  const added: Ref[] = [];
+  return readEach(reader, count, () => {
+    if (!reader.text()) return false;
+    const { textBytes, textStart, textEnd } = reader;
+    const score = readScore(reader);
+    if (reader.failed) return false;
+    if (Number.isNaN(score)) return reader.reject(Corruption.notANumber);
+    if (!Number.isNaN(set.find(textBytes, textStart, textEnd))) {
+      return reader.reject(Corruption.duplicateScores);
+    }
+    added.push(set.addToDict(textBytes, textStart, textEnd, score));
+    if (added.length === SORTED_AT_ONCE || set.size === count) set.addToTree(added.splice(0));
+    return true;
+  });
 }
 
 const AOF_WRITER: ValueRewriter = {

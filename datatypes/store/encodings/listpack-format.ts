@@ -139,6 +139,13 @@ export function checkListpack(bytes: Uint8Array, start: number, end: number): nu
   let count = 0;
   let at = start + HEADER_BYTES;
   while (at < end - 1) {
+    const short = SIZES[bytes[at]!]!;
+    if (short !== 0) {
+      if (at + short >= end || bytes[at + short] !== short) return -1;
+      at += short + 1;
+      count++;
+      continue;
+    }
     // `sizeAt` reads up to 5 bytes. If fewer are left, only those may be used.
     const size = at + 5 <= end || bytes[at]! < 0xe0 ? sizeAt(bytes, at) : shortSize(bytes, at, end);
     if (size === 0) return -1;
@@ -162,6 +169,7 @@ function shortSize(bytes: Uint8Array, at: number, end: number): number {
 
 function hasBackLength(bytes: Uint8Array, at: number, size: number): boolean {
   if (size < 128) return bytes[at] === size;
+  if (size < 16_384) return bytes[at] === size >>> 7 && bytes[at + 1] === ((size & 127) | 128);
   const expected = new Uint8Array(5);
   writeBackLength(expected, 0, size);
   for (let i = 0; i < backLengthBytes(size); i++) if (bytes[at + i] !== expected[i]) return false;

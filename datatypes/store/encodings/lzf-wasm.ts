@@ -15,16 +15,17 @@ import {
   bits128,
   constant,
   get,
+  increase,
   int32,
   int64,
   leave,
   loop,
   PAGE_BYTES,
+  provided,
   set,
   type WasmCode,
   type WasmFunction,
   WasmType,
-  when,
 } from '../assembler.js';
 
 export const DISTANCE_MAX = 8192;
@@ -57,16 +58,7 @@ export const OUTPUT = WINDOW + WINDOW_BYTES + KIB;
 const PAGES = 7;
 
 const [ADD, SUBTRACT, AND, OR] = [int32.add, int32.subtract, int32.and, int32.or];
-/** Runs `body` if `condition` is not 0. */
-const provided = (condition: WasmCode, ...body: readonly WasmCode[]): WasmCode => [
-  ...condition,
-  ...when(...body),
-];
 const byte = (address: WasmCode, offset = 0) => apply(int32.loadByte(offset), address);
-const increase = (local: number, by: WasmCode): WasmCode => [
-  apply(ADD, get(local), by),
-  set(local),
-];
 const storeByte = (address: WasmCode, value: WasmCode, offset = 0) =>
   apply(int32.storeByte(offset), address, value);
 

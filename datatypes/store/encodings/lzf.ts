@@ -44,7 +44,7 @@ function literalsSize(count: number): number {
 /** A compressor with its hash table. It should be reused, as the table is large. */
 export class LzfCompressor {
   private readonly wasm = makeLzfWasm();
-  private readonly memory = withView(new Uint8Array(this.wasm.memory.buffer));
+  private readonly memory = withView(Buffer.from(this.wasm.memory.buffer));
   private readonly table = new Int32Array(this.wasm.memory.buffer, 0, TABLE_BYTES / 4);
   private readonly state = new Int32Array(this.wasm.memory.buffer, STATE, 2);
   /** The position of the next input's first byte. 0 is no position. */

@@ -59,6 +59,41 @@ export class ScoreTree extends ScoreTreeNodes {
     this.insertAtPath(score, element);
   }
 
+  /** Inserts elements. That is fastest if each comes before all others, as in an RDB file of Valkey. */
+  insertAll(added: readonly Ref[]): void {
+    for (let i = 0; i < added.length; ) {
+      const count = this.prependSome(added, i);
+      if (count === 0) this.insert(this.elements.score(added[i]!), added[i]!);
+      i += Math.max(count, 1);
+    }
+  }
+
+  /** Puts elements from `added[from]` on into the first leaf, while they descend and it has room. Returns how many. */
+  private prependSome(added: readonly Ref[], from: number): number {
+    const { elements, height, pathNodes } = this;
+    if (height === 0 || !this.isOrdered(added[from]!, this.elementAt(this.root, 0, height)))
+      return 0;
+    this.descendToRank(0);
+    const leaf = pathNodes[0]!;
+    const slots = this.slotCount(leaf);
+    const most = Math.min(slotsAt(0) - slots, added.length - from);
+    if (most === 0) return 0;
+    let count = 1;
+    while (count < most && this.isOrdered(added[from + count]!, added[from + count - 1]!)) count++;
+    this.moveSlots(0, leaf, 0, leaf, count, slots);
+    this.setSlotCount(leaf, slots + count);
+    for (let slot = 0; slot < count; slot++) {
+      const element = added[from + count - 1 - slot]!;
+      this.write(0, leaf, slot, elements.score(element), element);
+    }
+    for (let level = 1; level <= height; level++) {
+      this.addToCount(pathNodes[level]!, 0, count);
+      this.summarizeFirst(level, pathNodes[level]!, 0, pathNodes[level - 1]!);
+    }
+    this.size += count;
+    return count;
+  }
+
   private insertAtPath(score: number, element: Ref): void {
     this.makeRoom();
     this.size++;
