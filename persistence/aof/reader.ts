@@ -7,7 +7,9 @@
  *
  * Lines that begin with # are annotations and are skipped, but a timestamp among them can end the reading.
  */
+
 import { closeSync, fstatSync, openSync } from 'node:fs';
+import { withView } from '../../protocol/bytes/byte-views.js';
 import { Request } from '../../protocol/request.js';
 import { readFully } from '../disk.js';
 
@@ -42,7 +44,7 @@ export class AofReader {
   private readonly untilSeconds: number;
   private readonly descriptor: number;
   private readonly endsInZeros: boolean;
-  private buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  private buffer = withView(Buffer.allocUnsafe(CHUNK_BYTES));
   /** The bytes read but not parsed are `buffer[at, end)`. */
   private at = 0;
   private end = 0;
@@ -165,7 +167,10 @@ export class AofReader {
   /** Decides whether the file is long enough for an argument that ends at `at`. */
   private argumentGoesOn(at: number): AofRead | typeof NEEDS_MORE {
     if (this.origin + at > this.fileBytes) return AofRead.truncated;
-    if (at > this.buffer.length) this.widen(at);
+    const requestBytes = at - this.at;
+    const { length } = this.buffer;
+    // The request is parsed again after each read, so the buffer at least doubles.
+    if (requestBytes > length) this.widen(Math.max(requestBytes + CHUNK_BYTES, 2 * length));
     return NEEDS_MORE;
   }
 
@@ -208,7 +213,7 @@ export class AofReader {
   }
 
   private widen(bytes: number): void {
-    const wider = Buffer.allocUnsafe(bytes);
+    const wider = withView(Buffer.allocUnsafe(bytes));
     this.buffer.copy(wider, 0, this.at, this.end);
     this.origin += this.at;
     this.end -= this.at;

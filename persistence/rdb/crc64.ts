@@ -10,7 +10,7 @@ import { Crc64Wasm } from './crc64-wasm.js';
 /** From this length on, WebAssembly is faster, including the copy into its memory. */
 const LONG_BYTES = 512;
 /** A range of this length is worth the time that it takes to instantiate the WebAssembly module. */
-const VERY_LONG_BYTES = 64 * 1024;
+const VERY_LONG_BYTES = 16 * 1024;
 
 /** 0xad93d23594c935a9 with its bits in reverse order. */
 const POLYNOMIAL_HIGH = 0x95ac9329;
