@@ -149,7 +149,7 @@ export class RdbWriter {
 
   /** Copies `bytes[start, end)`. */
   range(bytes: Uint8Array, start: number, end: number): void {
-    for (; this.shouldStream(end - start); start += DRAINED_FROM_BYTES) {
+    for (; end - start > DRAINED_FROM_BYTES && this.drain !== null; start += DRAINED_FROM_BYTES) {
       this.range(bytes, start, start + DRAINED_FROM_BYTES);
     }
     const at = this.take(end - start);

@@ -1,53 +1,55 @@
+/** Lazy freeing keeps up with writing while no timer runs: these servers have a manual clock that stands still. */
 import t from 'tap';
-import { startKeyspace } from '../helpers/keyspace.js';
+import { startServer } from '../helpers/server.js';
 
-t.test('a detached table is freed in slices, the first one at once', async (t) => {
-  const { keyspace, clock, database, set } = startKeyspace(t);
-  for (let i = 0; i < 50_000; i++) set(`key:${i}`, 'v');
-  const { lazyFree } = keyspace;
-  keyspace.lazyFree.addDict(database.detachAll());
-  t.equal(database.keys.size, 0);
-  const left = lazyFree.pendingObjects;
-  t.ok(left < 50_000);
-  t.equal(lazyFree.freedObjects, 50_000 - left);
-  t.ok(lazyFree.slice());
-  t.ok(lazyFree.pendingObjects < left);
-  t.ok(lazyFree.pendingObjects > 10_000, `${lazyFree.pendingObjects} are left after two slices`);
-  await clock.advance(1);
-  t.equal(lazyFree.pendingObjects, 0);
-  t.equal(lazyFree.freedObjects, 50_000);
-  t.equal(keyspace.arena.liveBlocks, 0);
-});
+const MB = 1024 * 1024;
 
-t.test('an empty table is not queued', async (t) => {
-  const { keyspace, database } = startKeyspace(t);
-  keyspace.lazyFree.addDict(database.detachAll());
-  t.equal(keyspace.lazyFree.pendingObjects, 0);
-  t.notOk(keyspace.lazyFree.slice());
-});
+/** Starts a server whose database 1 has a sorted set. `copy` stores a copy of it in database 0. */
+async function start(t, memberBytes) {
+  const { call, server } = await startServer(t, { replays: false });
+  const other = server.client();
+  await other.call('SELECT', 1);
+  for (let i = 0; i < 100; i++) await other.call('ZADD', 'source', i, `${i}`.padEnd(memberBytes));
+  const copy = (key) => other.call('COPY', 'source', key, 'DB', 0, 'REPLACE');
+  return { call, copy, ...server.engine.context.keyspace };
+}
 
-t.test('new keys may be set while the old ones are being freed', async (t) => {
-  const { keyspace, clock, database, set, has } = startKeyspace(t);
-  for (let i = 0; i < 5000; i++) set(`key:${i}`, 'old');
-  keyspace.lazyFree.addDict(database.detachAll());
-  set('key:1', 'new');
-  await clock.advance(1);
-  t.ok(has('key:1'));
-  t.equal(keyspace.size, 1);
-});
+for (const removal of [
+  ['DEL', 'k'],
+  ['FLUSHDB', 'ASYNC'],
+  ['PEXPIREAT', 'k', 1],
+  ['SET', 'k', ''],
+]) {
+  t.test(
+    `A loop that stores 1 MB and removes it with ${removal[0]} needs bounded memory`,
+    async (t) => {
+      const { arena, call, copy } = await start(t, 10_000);
+      let peakBytes = 0;
+      await copy('first');
+      await call('UNLINK', 'first');
+      for (let round = 0; round < 40; round++) {
+        await copy('k');
+        await call(...removal);
+        peakBytes = Math.max(peakBytes, arena.usedBytes);
+      }
+      t.ok(peakBytes < 20 * MB, `${peakBytes} bytes`);
+    },
+  );
+}
 
-t.test('a value counts as one object until its last part is freed', async (t) => {
-  const { keyspace } = startKeyspace(t);
-  const { lazyFree } = keyspace;
-  let parts = 40;
-  lazyFree.addValue(() => --parts === 0);
-  t.equal(lazyFree.pendingObjects, 1);
-  t.ok(lazyFree.slice(), 'a slice has 16 steps');
-  t.equal(parts, 24);
-  t.equal(lazyFree.pendingObjects, 1);
-  t.equal(lazyFree.freedObjects, 0);
-  lazyFree.drain();
-  t.equal(parts, 0);
-  t.equal(lazyFree.pendingObjects, 0);
-  t.equal(lazyFree.freedObjects, 1);
+t.test(
+  'Without writes between them, deletions of large values free nothing immediately',
+  async (t) => {
+    const { call, copy, lazyFree } = await start(t, 100_000);
+    for (const key of 'abc') await copy(key);
+    for (const key of 'abc') await call('UNLINK', key);
+    t.equal(lazyFree.pendingObjects, 3);
+  },
+);
+
+t.test('Deleting many values does not queue an object for each', async (t) => {
+  const { call, copy, lazyFree } = await start(t, 70);
+  for (let i = 0; i < 200; i++) await copy(i);
+  for (let i = 0; i < 200; i++) await call('UNLINK', i);
+  t.strictSame([lazyFree.pendingObjects, lazyFree.freedObjects], [64, 136]);
 });
