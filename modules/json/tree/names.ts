@@ -58,8 +58,6 @@ export class MemberIndex {
   readonly offsets: Uint32Array;
   /** By segment: the index of its first member. */
   readonly firsts: Uint32Array;
-  /** Can be true only for an object that is being loaded. */
-  readonly repeatsNames: boolean = false;
 
   constructor(blocks: Segments, directory: Ref) {
     const count = blocks.childCount(directory);
@@ -82,8 +80,7 @@ export class MemberIndex {
       for (let at = start; at < end; at = nodeEnd(bytes, nodeEnd(bytes, at))) {
         segments[index] = segment;
         offsets[index] = at;
-        if (this.names.add({ bytes, at }, index) !== index) this.repeatsNames = true;
-        index++;
+        this.names.add({ bytes, at }, index++);
       }
     }
   }

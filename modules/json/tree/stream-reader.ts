@@ -9,7 +9,7 @@ import type { StringStream } from '../../../persistence/rdb/string-stream.js';
 import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import type { SegmentList } from './blocks.js';
 import { initialCapacity } from './memory.js';
-import { MemberIndex } from './names.js';
+import { NameFingerprints } from './name-fingerprints.js';
 import { CONTAINER_HEADER, directoryOf, type Node, QUOTE } from './nodes.js';
 import type { TreeTransaction } from './packer.js';
 import { JsonReader } from './reader.js';
@@ -60,6 +60,7 @@ export class JsonStreamReader extends JsonReader {
     const start = packer.open();
     const first = packer.used;
     const segments: SegmentList = [];
+    const names = new NameFingerprints(this.transaction.blocks.hash);
     let count = 0;
     this.unclosed.shift();
     for (; ; count++) {
@@ -68,22 +69,25 @@ export class JsonStreamReader extends JsonReader {
       if (count > 0 && !this.skip(COMMA)) throw INVALID_JSON;
       if (this.isAtEndOfPiece) yield* this.nextPiece();
       if (packer.used - first > PIECE_BYTES) packer.moveToSegments(segments, first, isObject);
-      if (isObject) this.name();
+      if (isObject) {
+        const nameAt = packer.used;
+        this.name();
+        names.add(packer.bytes, nameAt);
+      }
       if (this.isAtUnclosed()) yield* this.longContainer(depth + 1);
       else this.value(depth);
     }
     this.at++;
     if (segments.length === 0) return this.close(start, isObject, count);
     packer.closeLarge(start, segments, isObject, count, initialCapacity(count, isObject));
-    if (isObject) this.mergeLargeMembers(start, count);
+    if (names.mayRepeat) this.mergeLargeMembers(start, count);
   }
 
-  /** Rebuilds the large object at `start` if it repeats a name, which no server writes. */
+  /** Rebuilds the large object at `start` without repeated names. This server never writes any. */
   private mergeLargeMembers(start: number, count: number): void {
     const { packer, transaction } = this;
     const { blocks } = transaction;
     const directory = directoryOf(packer.nodeAt(start));
-    if (!new MemberIndex(blocks, directory).repeatsNames) return;
     packer.used = start;
     packer.open();
     transaction.replaced.push(directory);
