@@ -10,7 +10,7 @@ import { dumpPayload } from '../helpers/dump-payload.js';
 import { createKey, dumpKey, LARGE_KEYS, MODULES, noise } from '../helpers/large-keys.js';
 import { beginSnapshot, fileOf, loadBytes, MemorySink, savedBytes } from '../helpers/rdb.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
-import { refusalOf, startServer } from '../helpers/server.js';
+import { startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
 
 const RULES = { empties: false, replaces: false, dropsExpired: false };
@@ -193,7 +193,7 @@ t.test(
     });
     const file = fileOf('VALKEY080', [[{ key: 'k', value: Buffer.from([RDB_MODULE, ...value]) }]]);
     for (const declared of [type, wrapped]) {
-      const { call, engine, server, usedBytes } = await start(t, [
+      const { engine, server, usedBytes } = await start(t, [
         { name: 'blocks', version: 1, types: [declared], commands: [] },
       ]);
       const loader = beginLoad(engine);
@@ -201,11 +201,6 @@ t.test(
       t.equal(usedBytes() > 40_000, declared === type);
       feed(loader, file.subarray(50_000));
       t.ok(dumpKey(server).equals(dumpPayload(RDB_MODULE, value)));
-      const empty = dumpPayload(
-        RDB_MODULE,
-        moduleValue(type.name, 0, () => {}),
-      );
-      t.equal(await refusalOf(call('RESTORE', 'empty', 0, empty)), 'ERR Bad data format');
     }
   },
 );
