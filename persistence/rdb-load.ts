@@ -3,7 +3,7 @@
  *
  * Only a window of the file is in memory. A part (a key with its value, an auxiliary field, an opcode) is read once
  * it is complete, except that collections and long strings are read as their bytes arrive: see `rdb/reading.ts`. The
- * window grows beyond its usual size only while a single element does not fit.
+ * window grows beyond its usual size only for a single element that does not fit.
  */
 
 import type { Database } from '../datatypes/keyspace/database.js';
@@ -132,6 +132,7 @@ export class RdbLoader {
   private suspended: SuspendedPart | null = null;
   /** The number of bytes that must arrive before reading can continue. */
   private missingBytes = 0;
+  private isAbandoned = false;
 
   /** Expire time and access data for the next key. */
   private expireAtMs = NO_EXPIRY;
@@ -174,6 +175,7 @@ export class RdbLoader {
 
   /** Frees the value that was being read. Must be called if a load stops before it is done or has failed. */
   abandon(): void {
+    this.isAbandoned = true;
     this.suspended?.reading.return();
   }
 
@@ -194,6 +196,8 @@ export class RdbLoader {
 
   private readParts(): void {
     const { reader } = this;
+    // The rest of a value must not be taken for further parts.
+    if (this.isAbandoned) throw this.truncated();
     reader.bytesToCome = Math.max(0, this.bytesLeft);
     while (!this.isDone) {
       reader.point(this.window, this.from, this.to);

@@ -231,6 +231,7 @@ export class ModuleFormats {
     }
     const parts = new ModuleReader(reader, heap);
     yield* parts.waitFor(Infinity);
+    parts.copyStrings();
     const load = () => {
       try {
         parts.unsigned();
@@ -241,7 +242,6 @@ export class ModuleFormats {
       }
     };
     if (later === undefined) return load();
-    parts.copyStrings();
     later.push(load);
     return null;
   }

@@ -102,8 +102,10 @@ slowTest('A truncated, damaged or cancelled load leaks nothing', async (t) => {
         const truncated = beginLoad(engine);
         feed(truncated, file.subarray(0, at));
         t.throws(() => truncated.finish(), new RegExp(`offset ${valueAt - 3} -> Unexpected EOF`));
-        feed(beginLoad(engine), file.subarray(0, at));
+        const cancelled = beginLoad(engine);
+        feed(cancelled, file.subarray(0, at));
         engine.loading.cancel();
+        t.throws(() => feed(cancelled, file.subarray(at)), /Unexpected EOF/);
         const damaged = Buffer.from(file);
         damaged[at] ^= 1 + random.int(255);
         t.throws(() => loadBytes(engine, damaged, 999), { isTruncated: Boolean });
