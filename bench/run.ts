@@ -29,6 +29,7 @@ import { pipelined } from './pipelined.js';
 import { publishing } from './publishing.js';
 import { replication } from './replication.js';
 import { rest } from './rest.js';
+import { restart } from './restart.js';
 import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
 import { searchText, searchVectors } from './search.js';
@@ -58,6 +59,7 @@ const BENCHMARKS = {
   snapshot,
   tails,
   'save-load': saveLoad,
+  restart,
   'append-only': appendOnly,
   replication,
   cluster,
