@@ -55,6 +55,14 @@ export type { Fault, FaultMatch, Faults, RefusalMatch } from './in-process/fault
 export type { ClientFacts, ServerEvents } from './in-process/interception.js';
 export type { LocalClient as LocalConnection } from './in-process/local-client.js';
 export type { CommandMatch } from './in-process/match.js';
+export type {
+  ClientOptions,
+  CloseOptions,
+  DataOptions,
+  RestartOptions,
+  Stopped,
+  SyncOptions,
+} from './in-process/method-options.js';
 export {
   type BloomOptions,
   BloomValue,
@@ -103,15 +111,7 @@ export {
 } from './in-process/series-value.js';
 export type { Snapshot } from './in-process/snapshot.js';
 export type { OpenConsole } from './in-process/test-console.js';
-export {
-  type ClientOptions,
-  type CloseOptions,
-  type DataOptions,
-  type RestartOptions,
-  type Stopped,
-  type SyncOptions,
-  ValkeyServer,
-} from './in-process/valkey-server.js';
+export { ValkeyServer } from './in-process/valkey-server.js';
 export type { RestAccess } from './in-process/web-ports.js';
 
 /**

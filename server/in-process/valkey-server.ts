@@ -21,10 +21,9 @@ import type { RequestArgument } from '../../protocol/request-writer.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ParameterName } from '../config/parameters/table.js';
-import { SocketTransport } from '../network/socket-transport.js';
 import { persists } from '../persistence/scratch-file.js';
 import type { Server } from '../server.js';
-import { Checkpoint, configurationOf } from './checkpoint.js';
+import type { Checkpoint } from './checkpoint.js';
 import { CommandHistory } from './command-history.js';
 import {
   type Address,
@@ -36,61 +35,38 @@ import {
 import { claims, leaveAddress } from './connection/claimed-addresses.js';
 import { connectError } from './connection/connect-error.js';
 import { EngineStream } from './connection/engine-stream.js';
-import { Loopback } from './connection/loopback.js';
 import { testFile } from './connection/test-file.js';
 import { type CommandDefinition, type CommandFunction, defineCommand } from './define-command.js';
 import { dump } from './dump.js';
 import { type EngineOptions, givenValue, makeEngine, textOfSetting } from './engine.js';
+import { EngineRun } from './engine-run.js';
 import type { Faults } from './faults.js';
 import { Interception, type ServerEvents } from './interception.js';
-import { InternalClient } from './internal-client.js';
+import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
 import type { LocalClient } from './local-client.js';
 import { connectAs, LocalConnection } from './local-connection.js';
+import type {
+  ClientOptions,
+  CloseOptions,
+  DataOptions,
+  RestartOptions,
+  Stopped,
+  SyncOptions,
+} from './method-options.js';
 import type { LocalNetwork } from './network/local-network.js';
 import type { NetworkMember } from './network/member.js';
 import type { PlainData } from './plain-values.js';
 import { type PortOptions, Ports } from './ports.js';
 import { followFromStart, inSync, resync } from './replica.js';
 import { type Reported, type ReportOptions, writeReport } from './report/report.js';
-import { flush, type InitialState, RESET_OPTIONS, type ResetOptions, reset } from './reset.js';
+import { flush, type InitialState, RESET_OPTIONS, type ResetOptions } from './reset.js';
 import { Snapshot } from './snapshot.js';
-import { failure, ignoredSettings, Storage } from './storage.js';
-import { Survivors } from './survivors.js';
-import { TestConnection } from './test-connection.js';
+import { failure, ignoredSettings } from './storage.js';
+import type { Survivors } from './survivors.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
 import { Warnings } from './warnings.js';
 import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
-
-export interface DataOptions {
-  /** The database index. Default: 0. */
-  readonly db?: number;
-}
-
-export interface ClientOptions {
-  /** The name of a user that was created with the `users` option or ACL SETUSER. */
-  readonly user?: string;
-}
-
-export interface RestartOptions {
-  /** Whether keys and functions survive, as with persistence. Default: true. */
-  readonly keepData?: boolean;
-}
-
-export interface CloseOptions {
-  /** With false, nothing is saved or synced, as with SHUTDOWN NOSAVE FORCE. Default: true. */
-  readonly save?: boolean;
-}
-
-/** Why a server has stopped: its `close` or `restart` was called, a client sent SHUTDOWN, or it could not continue. */
-export type Stopped =
-  | { readonly reason: 'close' | 'restart' | 'shutdown'; readonly error?: undefined }
-  | { readonly reason: 'error'; readonly error: Error };
-
-export interface SyncOptions {
-  /** How long to wait without progress, in real milliseconds. Default: 10,000 plus the delay before a full sync. */
-  readonly timeoutMs?: number;
-}
 
 /** What a server is made from. @internal */
 export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, PortOptions {
@@ -101,20 +77,6 @@ export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, Por
   readonly replicaOf?: ValkeyServer | undefined;
   readonly rest?: RestSetup | undefined;
   readonly seed?: number | undefined;
-}
-
-/** The state that lasts from one start of a server to its end. */
-interface Run {
-  readonly engine: Server;
-  readonly initial: Omit<InitialState, 'data'>;
-  readonly testConnection: TestConnection;
-  readonly survivors: Survivors;
-  readonly storage: Storage;
-  readonly stopped: Promise<Stopped>;
-  readonly resolveStopped: (stopped: Stopped) => void;
-  /** Created when it is first used. */
-  internal: InternalClient | null;
-  closing?: Promise<void>;
 }
 
 /** A running server. */
@@ -132,7 +94,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** @internal */
   readonly web: WebPorts = new WebPorts(this);
   private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
-  private run: Run;
+  private run: EngineRun;
   private starts = 0;
   private installed: Interception | null = null;
   /** Counts the calls of `close`, each of which cancels a restart. */
@@ -155,7 +117,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     this.member.server = this;
   }
 
-  private newRun(): Run {
+  private newRun(): EngineRun {
     const { member, setup, warnings: log } = this;
     // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
     const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
@@ -164,33 +126,17 @@ export class ValkeyServer<C extends Clock = Clock> {
     const engine = withOwnErrors(() => makeEngine(setup, { log, member, seed, exit }));
     this.outliveFile();
     this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
-    let resolveStopped: Run['resolveStopped'] = () => {};
-    const stopped = new Promise<Stopped>((resolve) => {
-      resolveStopped = resolve;
-    });
-    return {
-      engine,
-      stopped,
-      resolveStopped,
-      storage: new Storage(engine, log),
-      initial: { seed, configuration: configurationOf(engine) },
-      testConnection: new TestConnection(engine),
-      survivors: new Survivors(engine, () => this.internalClient),
-      internal: null,
-    };
+    return new EngineRun(engine, log, seed);
   }
 
   private exit(code: number): void {
-    const { engine, storage, testConnection } = this.run;
+    const { engine, storage } = this.run;
     if (code === 0)
       return void this.stopEngine({ reason: storage.isSaving ? 'close' : 'shutdown' });
     const message = `The server has stopped: ${this.warnings.last}`;
     const error = failure('ERR_VALKEY_STOPPED', message, engine.context.shutdown.cause);
     void this.stopEngine({ reason: 'error', error });
-    // As at the end of a process, no waiting reply is sent: its write may not be on disk.
-    testConnection.close();
-    for (const client of [...engine.clients.values()]) engine.clients.closeNow(client);
-    engine.clients.reply.discard();
+    this.run.dropClients();
   }
 
   /** Passes a warning to the application, after the command that has caused it. */
@@ -202,7 +148,7 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** A warning may come while the first engine is being made. */
   private get keepsData(): boolean {
-    const run: Run | undefined = this.run;
+    const run: EngineRun | undefined = this.run;
     return run !== undefined && persists(run.engine.context.config.values);
   }
 
@@ -263,7 +209,7 @@ export class ValkeyServer<C extends Clock = Clock> {
       const opening = ports.open(ports.wanted(setup, this.member.ownHost));
       if (opening !== null) await opening;
       engine.primaryLink.start();
-      load(this.internalClient, data);
+      load(this.run.internalClient, data);
       if (this.hasFiles) this.run.storage.own();
       if (recordCommands) this.commands.clear();
       if (openingRest !== undefined) await openingRest;
@@ -470,13 +416,10 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** Resets all but the server's role. @internal */
   resetState(options: ResetOptions, state: Partial<InitialState> = {}): void {
-    const { engine, initial, survivors, testConnection } = this.run;
-    const { internalClient } = this;
     const restoreReplication = this.saveSettings(['replicaof', ...LOGIN]);
     this.installed?.faults.clear();
-    testConnection.reset();
-    reset(engine, { internalClient, survivors }, { ...initial, data: {}, ...state }, options);
-    if (engine.cluster !== null || state.checkpoint !== undefined) restoreReplication();
+    this.run.reset(state, options);
+    if (this.engine.cluster !== null || state.checkpoint !== undefined) restoreReplication();
     this.installed?.history?.clear();
     this.installed?.recorder?.clear();
   }
@@ -520,7 +463,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     this.run = this.newRun();
     this.isStarting = true;
     try {
-      const { engine, internalClient } = this;
+      const { engine, internalClient } = this.run;
       for (const command of this.customCommands) defineCommand(engine, ...command);
       this.installed?.attach(engine);
       const { appendonly } = engine.context.config.values;
@@ -574,37 +517,28 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** Copies all data and functions, for `restore`. */
   snapshot(): Snapshot {
-    const { engine, internalClient } = this;
-    const databases = engine.context.keyspace.databases.length;
-    return internalClient.unchecked(() => Snapshot.take(internalClient, databases));
+    return this.run.snapshot();
   }
 
   /** @internal */
   checkpoint(): Checkpoint {
-    return new Checkpoint(this.engine, this.internalClient);
+    return this.run.checkpoint();
   }
 
   /** Adds the data and scripts of another server, and the settings that its clients have changed. @internal */
   absorb(other: ValkeyServer): void {
-    const checkpoint = other.checkpoint();
-    const initial = other.run.initial.configuration.settings;
-    const changed = [...checkpoint.configuration.settings].filter(
-      ([name, setting]) => initial.get(name) !== setting,
-    );
-    const { config } = this.engine.context;
-    config.restore(new Map([...config.settings(), ...changed]));
-    checkpoint.addTo(this.engine, this.internalClient);
+    this.run.absorb(other.run);
   }
 
   /** Replaces all data and functions with the contents of a snapshot, which may be from another server. */
   restore(snapshot: Snapshot): void {
     check('restore data', 'it', A_SNAPSHOT, snapshot);
-    snapshot.restoreTo(this.internalClient);
+    snapshot.restoreTo(this.run.internalClient);
   }
 
   /** As `restore`, whatever the server's role and limits are. @internal */
   replaceData(snapshot: Snapshot): void {
-    this.internalClient.unchecked(() => snapshot.restoreTo(this.internalClient));
+    this.run.replaceData(snapshot);
   }
 
   /**
@@ -703,11 +637,6 @@ export class ValkeyServer<C extends Clock = Clock> {
     this.customCommands.push([definition, answer]);
   }
 
-  private get internalClient(): InternalClient {
-    this.run.internal ??= new InternalClient(this.engine);
-    return this.run.internal;
-  }
-
   /** Installs the interception of requests when it is first used; until then, requests are not slowed down. */
   private get interception(): Interception {
     if (this.installed === null) {
@@ -724,13 +653,7 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** @internal */
   inDatabase<T>(db: number | undefined, work: (client: InternalClient) => T): T {
-    const { internalClient } = this;
-    internalClient.select(db ?? 0);
-    try {
-      return work(internalClient);
-    } finally {
-      internalClient.select(0);
-    }
+    return this.run.inDatabase(db, work);
   }
 
   /**
@@ -756,17 +679,9 @@ export class ValkeyServer<C extends Clock = Clock> {
    * nothing handles those any more. A socket stays open until its client closes it.
    */
   private closeUnnoticed(): void {
-    const { clients } = this.engine;
     if (this.clock instanceof TimersClock) this.clock.leaveGlobals();
     this.installed?.events.removeAllListeners();
-    this.run.testConnection.forget();
-    Loopback.of(this.engine).release();
-    for (const client of [...clients.values()]) {
-      const { transport } = client;
-      if (client.isPrimary || client.isReplica) continue;
-      clients.forget(client);
-      if (transport instanceof SocketTransport) transport.closeAfterPeer();
-    }
+    this.run.forgetClients();
     this.web.leave();
     void this.closeAnyway();
   }
@@ -778,15 +693,9 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** As `close` without a save, but the addresses stay with the server, which refuses connections to them. @internal */
   async stopEngine(why: Stopped = { reason: 'restart' }): Promise<void> {
-    const { engine, resolveStopped, storage, testConnection } = this.run;
-    storage.release();
     this.member.engine = null;
     this.web.closeConfigured();
-    this.run.closing ??= engine.close().then(() => {
-      testConnection.close();
-      resolveStopped(why);
-    });
-    await this.run.closing;
+    await this.run.stop(why);
     this.installed?.faults.abandon();
   }
 

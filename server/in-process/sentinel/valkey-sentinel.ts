@@ -9,9 +9,10 @@ import {
 } from '../../../replication/sentinel/configuration.js';
 import type { Primary } from '../../../replication/sentinel/instances.js';
 import { SentinelService } from '../../sentinel/service.js';
+import type { DataOptions } from '../method-options.js';
 import type { PlainData } from '../plain-values.js';
 import { RESET_OPTIONS, type ResetOptions } from '../reset.js';
-import { type DataOptions, type ServerSetup, ValkeyServer } from '../valkey-server.js';
+import { type ServerSetup, ValkeyServer } from '../valkey-server.js';
 import { DEFAULT_LIMIT_MS, waitUntil } from '../wait.js';
 import { directivesFor, type WatchOptions } from './directives.js';
 import { failoverObstacle, unknownInstance } from './knowledge.js';
