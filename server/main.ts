@@ -16,7 +16,13 @@ const IS_SHARD_NODE = process.env.VALKEY_TS_SHARD === '1';
 delete process.env.VALKEY_TS_SHARD;
 if (IS_SHARD_NODE) {
   if (!process.connected) process.exit();
-  process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
+  process.once('disconnect', () => actOn('SIGTERM'));
+  process.on('message', ({ signal }: { signal?: NodeJS.Signals }) => signal && actOn(signal));
+}
+
+/** Runs the handler of a signal, which Windows cannot deliver. A node that has no handler yet has no data either. */
+function actOn(signal: NodeJS.Signals): void {
+  if (!process.emit(signal, signal)) process.exit();
 }
 
 async function main(args: readonly string[]): Promise<void> {

@@ -58,7 +58,9 @@ export function answerSupervisor(server: Server, cluster: ServerCluster): void {
     // If the supervisor is gone, main.ts shuts this node down.
     process.send?.(message, undefined, undefined, () => {});
   };
-  process.on('message', ({ number, request }: { number: number; request: NodeRequest }) => {
+  process.on('message', ({ number, request }: { number: number; request?: NodeRequest }) => {
+    // A signal, which main.ts handles.
+    if (request === undefined) return;
     if (request.kind === 'status') return answer(number);
     server.context.background.run(() => carryOut(request, server, cluster));
     cluster.file.whenSafe(() => answer(number));

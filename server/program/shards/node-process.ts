@@ -85,8 +85,9 @@ export class NodeProcess {
     });
   }
 
-  signal(name: NodeJS.Signals): void {
-    this.child?.kill(name);
+  /** Uses the channel, because on Windows every signal ends a process immediately. A node without a channel is already stopping. */
+  signal(signal: NodeJS.Signals): void {
+    this.child?.send?.({ signal }, () => {});
   }
 
   /** Resolves to the node's status after the request; to null if it does not serve, or does not answer in time. */
