@@ -30,6 +30,8 @@ export interface AofNames {
 const TEMPORARY = 'temp-';
 /** Names that `stagedName` returns. */
 const STAGED = /^temp-next-[0-9]+\.manifest$/;
+/** Names that `setAside` gives. */
+const SET_ASIDE = /^(.+)\.unlisted(?:\.\d+)?$/;
 
 export class AofDirectory {
   readonly names: AofNames;
@@ -154,6 +156,19 @@ export class AofDirectory {
     this.warn(
       `The AOF manifest does not list ${name}, so its data is not loaded. It is kept as ${kept}: see docs/persistence.md.`,
     );
+  }
+
+  /** Makes the next files of a manifest follow those that were set aside, because a repair orders files by number. */
+  skipUnlistedNumbers(manifest: AofManifest): void {
+    for (const entry of this.entries()) {
+      const file = fileNamed(SET_ASIDE.exec(entry)?.[1] ?? '', this.names.prefix);
+      if (file?.type === 'i') {
+        manifest.incrementSequence = Math.max(manifest.incrementSequence, file.sequence);
+      } else if (file !== null && !manifest.isEmpty) {
+        // The first base keeps the number 1: see `hasLostManifest`.
+        manifest.baseSequence = Math.max(manifest.baseSequence, file.sequence);
+      }
+    }
   }
 
   /** Returns the path for a new file, after setting aside any unlisted file with that name. @throws {StepError} */

@@ -248,9 +248,10 @@ export class Aof {
       log.notice(`Creating AOF base file ${base.name} on server start`);
       isNew = true;
     }
-    let file = manifest.lastIncrement;
-    const isContinued = file !== null;
-    file ??= manifest.addIncrement(directory.names.prefix);
+    const last = manifest.lastIncrement;
+    // New writes must not go into a file that precedes an unlisted one.
+    const isContinued = last !== null && last.sequence === manifest.incrementSequence;
+    const file = isContinued ? last : manifest.addIncrement(directory.names.prefix);
     this.openIncrement(directory, file.name, isContinued ? 'a' : 'w');
     if (isNew || !isContinued) directory.writeManifest(manifest);
     this.manifest = manifest;
@@ -270,9 +271,11 @@ export class Aof {
       const { folder } = directory.names;
       throw new StepError(`Can't open or create append-only dir ${folder}`, { cause });
     }
-    if (directory.path === this.checkedPath) return;
-    for (const name of directory.unlisted()) directory.setAside(name);
-    this.checkedPath = directory.path;
+    if (directory.path !== this.checkedPath) {
+      for (const name of directory.unlisted()) directory.setAside(name);
+      this.checkedPath = directory.path;
+    }
+    directory.skipUnlistedNumbers(this.manifest);
   }
 
   /** Opens an incremental file for further changes. @throws {StepError} */
@@ -402,10 +405,11 @@ export class Aof {
   private replaceFiles(format: BaseFormat, makeBase: (name: string) => void): boolean {
     const { directory, writer } = this;
     const { prefix } = directory.names;
-    const manifest = this.manifest.copy();
+    let manifest: AofManifest;
     let increment: DiskAppendFile | null = null;
     try {
       this.makeFolder(directory);
+      manifest = this.manifest.copy();
       makeBase(manifest.addBase(prefix, format).name);
       manifest.retireIncrements(0);
       increment = directory.openIncrement(manifest.addIncrement(prefix).name, 'w');
