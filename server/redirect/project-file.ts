@@ -19,6 +19,7 @@ import {
 } from '../in-process/connection/address.js';
 import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from '../in-process/data-options.js';
 import type { ClusterOptions } from '../in-process/options.js';
+import { anchorDir } from './data-directory.js';
 
 const PROJECT_FILE = 'valkey-ts.config.json';
 
@@ -30,6 +31,8 @@ export interface DescribedServer {
   readonly addresses: readonly Address[];
   readonly options: Omit<ClusterOptions, 'addresses'>;
   readonly isCluster: boolean;
+  /** Set if its `dir` does not start at the file. */
+  readonly dirWarning?: string | undefined;
 }
 
 export interface ProjectFile {
@@ -73,12 +76,19 @@ const AN_ADDRESS: Requirement = {
  * Reads the file in a directory or the nearest of its parents; null if there is none.
  *
  * @param usual - The addresses of the first server, if the file gives it none.
+ * @param dataNames - The names of data files that the command line sets.
  * @throws {Error} When the file is invalid. The message names the file and the key.
  */
-export function findProjectFile(directory: string, usual: readonly Address[]): ProjectFile | null {
+export function findProjectFile(
+  directory: string,
+  usual: readonly Address[],
+  dataNames: readonly string[] = [],
+): ProjectFile | null {
   const path = join(directory, PROJECT_FILE);
-  if (existsSync(path)) return readProjectFile(path, usual);
-  return dirname(directory) === directory ? null : findProjectFile(dirname(directory), usual);
+  if (existsSync(path)) return readProjectFile(path, usual, dataNames);
+  return dirname(directory) === directory
+    ? null
+    : findProjectFile(dirname(directory), usual, dataNames);
 }
 
 /** The error for an option that only the engine can check, such as a parameter in `config`. */
@@ -87,7 +97,11 @@ export function invalidServer({ origin }: DescribedServer, cause: unknown): Erro
   return new Error(`Cannot use ${origin}: ${reason}`, { cause });
 }
 
-function readProjectFile(path: string, usual: readonly Address[]): ProjectFile {
+function readProjectFile(
+  path: string,
+  usual: readonly Address[],
+  dataNames: readonly string[],
+): ProjectFile {
   const action = `use ${path}`;
   const checkKeys = (name: string, value: unknown, rules: Record<string, Requirement>) => {
     check(action, name || 'the file', AN_OBJECT, value);
@@ -112,7 +126,13 @@ function readProjectFile(path: string, usual: readonly Address[]): ProjectFile {
   const servers = (file.servers?.length ? file.servers : [{}]).map((server, i) => {
     const name = `servers[${i}]`;
     const { addresses = [], ...options } = checkKeys(name, server, SERVER_KEYS);
+    const dirWarning = anchorDir(
+      (options.config ?? {}) as Record<string, unknown>,
+      path,
+      dataNames,
+    );
     return {
+      ...(dirWarning && { dirWarning }),
       origin: `${path}: ${name}`,
       addresses: [addresses]
         .flat()

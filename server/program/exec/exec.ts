@@ -6,6 +6,7 @@ import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { FatalConfigError } from '../../config/file.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../context/own-files.js';
 import { type Address, addressKey, isHttpUrl } from '../../in-process/connection/address.js';
+import { NAMING_PARAMETERS } from '../../redirect/data-directory.js';
 import { findProjectFile, type ProjectFile } from '../../redirect/project-file.js';
 import {
   NO_SERVER_PORT,
@@ -22,7 +23,7 @@ import {
   pointAll,
   usualAddresses,
 } from '../../redirect/variables.js';
-import { readArguments } from './arguments.js';
+import { type ExecArguments, readArguments } from './arguments.js';
 import { runCommand } from './command.js';
 import { type RunningServer, saveAll, startDescribed } from './servers.js';
 import { summaryOf } from './summary.js';
@@ -44,11 +45,12 @@ export async function exec(given: readonly string[]): Promise<void> {
   try {
     const args = readArguments(given);
     const usual = usualAddresses(process.env);
-    const file = findProjectFile(process.cwd(), usual) ?? {
+    const dataNames = NAMING_PARAMETERS.map((name) => args.config.path(name));
+    const file = findProjectFile(process.cwd(), usual, dataNames) ?? {
       servers: [{ origin: '', addresses: usual, options: {}, isCluster: false }],
       allow: [],
     };
-    for (const warning of [...args.warnings, ...warningsFor(file)]) tell(warning);
+    for (const warning of [...args.warnings, ...warningsFor(file, args)]) tell(warning);
     const temporary = mkdtempSync(join(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(temporary, { recursive: true, force: true, maxRetries: 3 }));
     const servers: RunningServer[] = [];
@@ -76,11 +78,12 @@ export async function exec(given: readonly string[]): Promise<void> {
   }
 }
 
-function warningsFor({ servers }: ProjectFile): string[] {
+function warningsFor({ servers }: ProjectFile, { parameters }: ExecArguments): string[] {
   const invalid = addressesIn(process.env).filter(({ address }) => address === undefined);
   const stopped = servers.filter(({ options }) => options.clock === 'manual');
   return [
     ...invalid.map((named) => invalidVariable(named).message),
+    ...(parameters.includes('dir') ? [] : servers.flatMap(({ dirWarning }) => dirWarning ?? [])),
     ...stopped.map(
       ({ origin }) =>
         `${origin} has a manual clock. Nothing advances it under exec, so its time stands still`,

@@ -1,0 +1,41 @@
+/** Decides where a relative `dir` of `valkey-ts.config.json` starts. */
+import { readdirSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+
+/** What a server or a cluster stores in `dir` by default. */
+const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0)$/;
+/** The parameters that choose other names. */
+export const NAMING_PARAMETERS = ['dbfilename', 'appenddirname', 'appendfilename'] as const;
+
+/**
+ * Makes `dir` start at the project file. Version 0.5.0 started it at the working directory, so data there takes priority.
+ *
+ * @param config - The parameters of a server, which are changed in place.
+ * @param otherNames - The values of `NAMING_PARAMETERS` on the command line.
+ * @returns A warning if the data under the working directory is used.
+ */
+export function anchorDir(
+  config: Record<string, unknown>,
+  file: string,
+  otherNames: readonly string[],
+): string | undefined {
+  const keyOf = (name: string) =>
+    Object.keys(config).findLast((key) => key.toLowerCase() === name) ?? name;
+  const dir = config[keyOf('dir')];
+  if (typeof dir !== 'string' || dir === '') return undefined;
+  const atFile = resolve(dirname(file), dir);
+  const here = resolve(dir);
+  const names = [...otherNames, ...NAMING_PARAMETERS.map((name) => config[keyOf(name)])];
+  const staysHere = here !== atFile && hasData(here, names);
+  config[keyOf('dir')] = staysHere ? here : atFile;
+  if (!staysHere) return undefined;
+  return `${here} has data, so it is used instead of ${atFile}, the dir of ${file}. Move that data to use one directory everywhere`;
+}
+
+function hasData(directory: string, names: readonly unknown[]): boolean {
+  try {
+    return readdirSync(directory).some((name) => DATA_NAME.test(name) || names.includes(name));
+  } catch {
+    return false;
+  }
+}
