@@ -6,10 +6,9 @@ import { InternalClient } from './internal-client.js';
 import type { Stopped } from './method-options.js';
 import { type InitialState, type ResetOptions, reset } from './reset.js';
 import { Snapshot } from './snapshot.js';
-import { Storage } from './storage.js';
+import type { Storage } from './storage.js';
 import { Survivors } from './survivors.js';
 import { TestConnection } from './test-connection.js';
-import type { Warnings } from './warnings.js';
 
 /** @internal */
 export class EngineRun {
@@ -23,12 +22,12 @@ export class EngineRun {
   private internal: InternalClient | null = null;
   private closing: Promise<void> | null = null;
 
-  constructor(engine: Server, warnings: Warnings, seed: number | undefined) {
+  constructor(engine: Server, storage: Storage, seed: number | undefined) {
     this.engine = engine;
     this.stopped = new Promise((resolve) => {
       this.resolveStopped = resolve;
     });
-    this.storage = new Storage(engine, warnings);
+    this.storage = storage;
     this.initial = { seed, configuration: configurationOf(engine) };
     this.testConnection = new TestConnection(engine);
     this.survivors = new Survivors(engine, () => this.internalClient);
@@ -56,7 +55,15 @@ export class EngineRun {
   }
 
   replaceData(snapshot: Snapshot): void {
-    this.internalClient.unchecked(() => snapshot.restoreTo(this.internalClient));
+    const { config } = this.engine.context;
+    const savePoints = config.text('save');
+    // With save points, the flush would leave an empty RDB file until the next save.
+    config.override('save', '');
+    try {
+      this.internalClient.unchecked(() => snapshot.restoreTo(this.internalClient));
+    } finally {
+      config.override('save', savePoints);
+    }
   }
 
   checkpoint(): Checkpoint {

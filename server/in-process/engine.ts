@@ -3,6 +3,7 @@
 import { mkdirSync } from 'node:fs';
 import type { Clock } from '../../datatypes/clock.js';
 import type { Command } from '../../datatypes/command/command.js';
+import type { Disk } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { check, type Requirement } from '../../protocol/checks.js';
@@ -55,6 +56,7 @@ export interface EngineOwner {
 interface EngineParts {
   readonly member: NetworkMember;
   readonly log: Warnings;
+  readonly disk: Disk;
   readonly seed: number | undefined;
   /** Called for SHUTDOWN, and after an error that would end the standalone server. */
   readonly exit: (code: number) => void;
@@ -63,7 +65,7 @@ interface EngineParts {
 /** @throws {TypeError | RangeError} When a parameter, a module or a rule is invalid. */
 export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const { clock, commands, network } = options;
-  const { exit, member, seed } = parts;
+  const { disk, exit, member, seed } = parts;
   const config = configOf(options.config ?? {}, options.emulate);
   if (options.emulate !== undefined) apply(config, 'emulate', options.emulate);
   if (options.sharesDir || givenValue(options.config, 'dir') === undefined) {
@@ -75,6 +77,7 @@ export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const engine = new Server({
     config,
     clock,
+    disk,
     seed,
     log,
     process: { exit, roleChanged() {} },

@@ -39,6 +39,7 @@ import { ruleCommands, SeriesValue } from './series-value.js';
 const MAX_ARGUMENTS = 1000;
 
 type Command = readonly RequestArgument[];
+type KeyTest = (key: string) => boolean;
 
 /** The types that a server has, as TYPE names them. */
 interface Types {
@@ -93,10 +94,11 @@ const PENDING: Requirements<PendingEntry> = {
 /**
  * Replaces the values of these keys. Other keys stay as they are. If a value is invalid, no key changes.
  *
+ * @param isKept - Whether a key keeps its current value.
  * @throws {TypeError} When a value is not one of those in plain-values.ts.
  */
-export function load(client: InternalClient, data: PlainData): void {
-  for (const command of commandsFor(client, data)) {
+export function load(client: InternalClient, data: PlainData, isKept?: KeyTest): void {
+  for (const command of commandsFor(client, data, isKept)) {
     const reply = client.runAll(command);
     // BF.INSERT tells of an item that does not fit in its array of results.
     if (Array.isArray(reply) && reply.at(-1) instanceof ReplyError) throw reply.at(-1);
@@ -108,7 +110,11 @@ export function checkData(server: Types, data: PlainData): void {
   commandsFor(server, data);
 }
 
-function commandsFor({ typeNames }: Types, data: PlainData): Command[] {
+function commandsFor(
+  { typeNames }: Types,
+  data: PlainData,
+  isKept: KeyTest = () => false,
+): Command[] {
   check('load data', 'the keys and their values', AN_OBJECT, data);
   const entries = Object.entries(data);
   const values = entries.map(
@@ -121,8 +127,11 @@ function commandsFor({ typeNames }: Types, data: PlainData): Command[] {
       `Cannot load key ${key}: the server has no type ${type}. Start it with the option \`modules\``,
     );
   }
-  const commands = entries.flatMap(([key, value]) => [['DEL', key], ...commandsOf(key, value)]);
-  return [...commands, ...ruleCommands(values)];
+  const commands = entries.flatMap(([key, value]) => {
+    const creating = commandsOf(key, value);
+    return isKept(key) ? [] : [['DEL', key], ...creating];
+  });
+  return [...commands, ...ruleCommands(values, isKept)];
 }
 
 /** The commands that create a key with this value. */

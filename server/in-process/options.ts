@@ -86,7 +86,7 @@ export interface ServerOptions {
    * `addresses` contains an `http` or `https` URL.
    */
   readonly rest?: boolean | RestOptions;
-  /** The initial data of database 0, as plain values: see `server.load`. */
+  /** The initial data of database 0, as plain values: see `server.load`. Keys that were loaded from `dir` keep their values. */
   readonly data?: PlainData;
   /** Whether to record `server.commands` from startup. By default, recording begins when it is first used. */
   readonly recordCommands?: boolean;

@@ -4,6 +4,7 @@ import { StartRefused } from '../context/failures.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { persists } from '../persistence/scratch-file.js';
 import type { Server } from '../server.js';
+import type { GuardedDisk } from './guarded-disk.js';
 import type { Warnings } from './warnings.js';
 
 const LOCKED = 'ERR_VALKEY_LOCKED';
@@ -11,6 +12,9 @@ const LOCKED = 'ERR_VALKEY_LOCKED';
 export class Storage {
   private readonly engine: Server;
   private readonly warnings: Warnings;
+  private readonly disk: GuardedDisk;
+  /** The counters at the end of startup, whose writes the next startup would repeat. */
+  private atStartup = { dirty: 0, saveCount: 0 };
   /** A server that has not loaded its files must not replace them with a final save. */
   private isOwner = false;
   /** Whether `saveAndStop` has begun the shutdown that is in progress. */
@@ -19,7 +23,8 @@ export class Storage {
   /** Ends the wait for a shutdown when the server stops in another way. */
   private onStop = (): void => {};
 
-  constructor(engine: Server, warnings: Warnings) {
+  constructor(engine: Server, warnings: Warnings, disk: GuardedDisk) {
+    this.disk = disk;
     this.engine = engine;
     this.warnings = warnings;
   }
@@ -54,6 +59,25 @@ export class Storage {
     process.once('exit', this.saveAtExit);
   }
 
+  /** Call it when the initial data is loaded. */
+  markUnchanged(): void {
+    const { context, rdbSave } = this.engine;
+    this.atStartup = { dirty: context.effects.dirty, saveCount: rdbSave.saveCount };
+  }
+
+  /** Whether the final save must be skipped, because it would replace another server's data and add nothing. Warns if so. */
+  private yieldsFile(): boolean {
+    const { context, rdbSave } = this.engine;
+    const { dirty, saveCount } = this.atStartup;
+    const isChanged = context.effects.dirty !== (rdbSave.saveCount === saveCount ? dirty : 0);
+    if (isChanged || context.config.values.appendonly || !this.disk.isForeign(rdbSave.path))
+      return false;
+    this.warnings.urgent(
+      `Another server has saved ${rdbSave.path}. This one has no unsaved changes, and leaves that file in place.`,
+    );
+    return true;
+  }
+
   /** Call it when the server has stopped. */
   release(): void {
     this.onStop();
@@ -75,10 +99,12 @@ export class Storage {
     if (!isWhole || !this.mustSave) return;
     rdbSave.removeUnfinished();
     // Nothing asynchronous runs any more, such as `process.emitWarning`.
+    if (this.warnings.output === null)
+      this.warnings.report = (message) => process.stderr.write(`valkey-ts: ${message}\n`);
     const logged = this.warnings.collect();
     aof.rewrite.abort();
     dataset.abortJob();
-    const needsRdb = config.values.save.length > 0 && effects.dirty > 0;
+    const needsRdb = config.values.save.length > 0 && effects.dirty > 0 && !this.yieldsFile();
     const results = [aof.beforeShutdown(new Set()), !needsRdb || rdbSave.save()];
     const reason = logged().join(' ');
     if (results.includes(false))
@@ -122,7 +148,9 @@ export class Storage {
     const isSaved = await new Promise<boolean>((resolve) => {
       this.onStop = () => resolve(false);
       context.shutdown.cleanups.push(() => resolve(true));
-      context.shutdown.begin(new Set(['now']), '', () => resolve(false));
+      context.shutdown.begin(new Set(this.yieldsFile() ? ['now', 'nosave'] : ['now']), '', () =>
+        resolve(false),
+      );
     });
     this.isSaving = false;
     const reason = logged()

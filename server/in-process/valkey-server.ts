@@ -41,6 +41,7 @@ import { dump } from './dump.js';
 import { type EngineOptions, givenValue, makeEngine, textOfSetting } from './engine.js';
 import { EngineRun } from './engine-run.js';
 import type { Faults } from './faults.js';
+import { GuardedDisk } from './guarded-disk.js';
 import { Interception, type ServerEvents } from './interception.js';
 import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
@@ -62,7 +63,7 @@ import { followFromStart, inSync, resync } from './replica.js';
 import { type Reported, type ReportOptions, writeReport } from './report/report.js';
 import { flush, type InitialState, RESET_OPTIONS, type ResetOptions } from './reset.js';
 import { Snapshot } from './snapshot.js';
-import { failure, ignoredSettings } from './storage.js';
+import { failure, ignoredSettings, Storage } from './storage.js';
 import type { Survivors } from './survivors.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
 import { Warnings } from './warnings.js';
@@ -88,6 +89,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   readonly setup: ServerSetup<C>;
   /** @internal */
   readonly warnings = new Warnings();
+  private readonly disk = new GuardedDisk((message) => this.warnings.urgent(message));
   private readonly member: NetworkMember;
   /** @internal */
   readonly ports = new Ports(this);
@@ -112,21 +114,21 @@ export class ValkeyServer<C extends Clock = Clock> {
     this.network = setup.network;
     this.setup = setup;
     this.member = setup.network.join();
-    this.warnings.report = (message) => this.warn(message);
+    this.warnings.report = (message, isUrgent) => this.warn(message, isUrgent);
     this.run = this.newRun();
     this.member.server = this;
   }
 
   private newRun(): EngineRun {
-    const { member, setup, warnings: log } = this;
+    const { disk, member, setup, warnings: log } = this;
     // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
     const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
     const seed = setup.seed === undefined ? undefined : setup.seed + shift;
     const exit = (code: number) => this.exit(code);
-    const engine = withOwnErrors(() => makeEngine(setup, { log, member, seed, exit }));
+    const engine = withOwnErrors(() => makeEngine(setup, { disk, log, member, seed, exit }));
     this.outliveFile();
     this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
-    return new EngineRun(engine, log, seed);
+    return new EngineRun(engine, new Storage(engine, log, disk), seed);
   }
 
   private exit(code: number): void {
@@ -204,12 +206,14 @@ export class ValkeyServer<C extends Clock = Clock> {
       openingRest?.catch(() => {});
       this.listenAt(...[addresses].flat());
       for (const text of ignoredSettings(engine, this.hasFiles)) this.warn(text, true);
+      if (this.hasFiles && !setup.sharesDir) this.disk.watch(engine.rdbSave.path);
       if (this.hasFiles) await this.run.storage.load();
       else engine.lifecycle.start();
       const opening = ports.open(ports.wanted(setup, this.member.ownHost));
       if (opening !== null) await opening;
       engine.primaryLink.start();
-      load(this.run.internalClient, data);
+      this.loadInitial(data);
+      this.markUnchanged();
       if (this.hasFiles) this.run.storage.own();
       if (recordCommands) this.commands.clear();
       if (openingRest !== undefined) await openingRest;
@@ -223,6 +227,18 @@ export class ValkeyServer<C extends Clock = Clock> {
       await this.abandon();
       throw ownError(error);
     }
+  }
+
+  /** Stores the `data` option, except for keys that were loaded from files. @internal */
+  loadInitial(data: PlainData): void {
+    const client = this.run.internalClient;
+    const hasLoaded = this.hasFiles && this.engine.context.keyspace.size > 0;
+    load(client, data, (key) => hasLoaded && client.peek(['EXISTS', key]) === 1);
+  }
+
+  /** Declares that all writes so far belong to startup. @internal */
+  markUnchanged(): void {
+    this.run.storage.markUnchanged();
   }
 
   /** Closes a server whose start has failed. No reset brings it back. @internal */

@@ -10,7 +10,7 @@ export class Warnings implements LogWriter {
   /** The cause for a wait that fails. */
   last = '';
   /** Receives each warning that does not become part of an error. */
-  report: (message: string) => void = () => {};
+  report: (message: string, isUrgent?: true) => void = () => {};
   /** The log of `valkey-ts exec`. */
   output: LogWriter | null = null;
   private collected: string[] | null = null;
@@ -35,6 +35,12 @@ export class Warnings implements LogWriter {
     if (this.collected === null) this.report(message.trim());
     // The last warnings say why a load has failed.
     else if (this.collected.push(message.trim()) > MAX_COLLECTED) this.collected.splice(1, 1);
+  }
+
+  /** A warning about stored data, which is never held back. */
+  urgent(message: string): void {
+    this.output?.warning(message);
+    this.report(message, true);
   }
 
   /** Holds warnings back. @returns A function that ends this, and returns them. */

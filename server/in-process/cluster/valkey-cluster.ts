@@ -84,10 +84,11 @@ export class ValkeyCluster<C extends Clock = Clock> {
     await beginCluster(this.members, this.setup.shards);
     this.initialView = viewOf(this.router.informed);
     await this.loadInitialData();
+    for (const node of this.nodes) node.markUnchanged();
   }
 
   private async loadInitialData(): Promise<void> {
-    this.load(this.setup.data);
+    for (const [node, share] of this.sharesOf(this.setup.data)) node.loadInitial(share);
     await this.replicasInSync();
   }
 
@@ -127,11 +128,15 @@ export class ValkeyCluster<C extends Clock = Clock> {
    * @throws {TypeError} When a value is invalid. No key is changed.
    */
   load(data: PlainData, options: DataOptions = {}): void {
+    for (const [node, share] of this.sharesOf(data)) node.load(share, options);
+  }
+
+  private sharesOf(data: PlainData): [ValkeyServer, PlainData][] {
     for (const { engine } of this.nodes.slice(0, 1)) checkData(engine.context.keyspace, data);
     const shares = new Map<ValkeyServer, [string, PlainValue][]>();
     for (const node of this.router.primaries('load data')) shares.set(node, []);
     for (const entry of Object.entries(data)) shares.get(this.primaryOf(entry[0]))?.push(entry);
-    for (const [node, entries] of shares) node.load(Object.fromEntries(entries), options);
+    return [...shares].map(([node, entries]) => [node, Object.fromEntries(entries)]);
   }
 
   /**

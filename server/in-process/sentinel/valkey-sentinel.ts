@@ -33,7 +33,7 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   /** Begins to watch, and resolves when a failover could follow at once. @internal */
   async watch(): Promise<void> {
     this.startService(directivesFor(this, this.watched));
-    if (this.watched.data !== undefined) this.load(this.watched.data);
+    if (this.watched.data !== undefined) this.primaryOf().loadInitial(this.watched.data);
     await Promise.all(this.peers.map((sentinel) => sentinel.discover()));
   }
 

@@ -1,0 +1,77 @@
+/**
+ * The disk of an in-process server. Two copies of an application easily run with the same `dir`, so before a save or a
+ * full sync replaces an RDB file that another server has written, that file is kept under another name.
+ */
+import { constants, copyFileSync, linkSync, statSync } from 'node:fs';
+import { unusedPath } from '../../persistence/aof/backup.js';
+import { removeQuietly, SystemDisk } from '../../persistence/disk.js';
+
+/** Two servers that keep saving in turn must not fill the disk. */
+const MAX_COPIES = 10;
+
+/** @internal */
+export class GuardedDisk extends SystemDisk {
+  /** For each watched path, the versions that this server has loaded or written. A rename in progress adds a second. */
+  private readonly known = new Map<string, readonly string[]>();
+  private readonly copies: string[] = [];
+  private readonly warn: (message: string) => void;
+
+  constructor(warn: (message: string) => void) {
+    super();
+    this.warn = warn;
+  }
+
+  /** Call it before the file is loaded. */
+  watch(path: string): void {
+    this.known.set(path, [versionOf(path)]);
+  }
+
+  /** Whether another server has saved the file since this one loaded or saved it. */
+  isForeign(path: string): boolean {
+    const version = versionOf(path);
+    return version !== '' && this.known.get(path)?.includes(version) === false;
+  }
+
+  override rename(from: string, to: string): void {
+    this.beforeRename(from, to);
+    super.rename(from, to);
+  }
+
+  override async renameAsync(from: string, to: string): Promise<void> {
+    this.beforeRename(from, to);
+    await super.renameAsync(from, to);
+  }
+
+  private beforeRename(from: string, to: string): void {
+    if (!this.known.has(to)) return;
+    if (this.isForeign(to)) this.keep(to);
+    this.known.set(to, [versionOf(to), versionOf(from)]);
+  }
+
+  /** The file also keeps its name, so that a crash never leaves the directory without one. */
+  private keep(path: string): void {
+    const copy = unusedPath(`${path}.replaced`);
+    try {
+      linkSync(path, copy);
+    } catch {
+      copyFileSync(path, copy, constants.COPYFILE_EXCL);
+    }
+    const oldest = this.copies.push(copy) > MAX_COPIES ? this.copies.shift() : undefined;
+    const isDropped = oldest !== undefined && !this.copies.includes(oldest);
+    if (isDropped) removeQuietly(this, oldest);
+    this.warn(
+      `Another server has saved ${path}, and this one replaces it. The other server's data is kept as ${copy}.` +
+        (isDropped ? ` The older copy ${oldest} is deleted.` : ''),
+    );
+  }
+}
+
+/** Differs for each save, and survives a rename. Empty if there is no such file. */
+function versionOf(path: string): string {
+  try {
+    const stats = statSync(path, { bigint: true });
+    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeNs}` : '';
+  } catch {
+    return '';
+  }
+}
