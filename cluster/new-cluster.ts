@@ -1,6 +1,6 @@
 /** A cluster that is complete from the start: all its nodes know each other, the slots, and their roles. */
 import { markSlots, noSlots } from '../datatypes/keyspace/slot-set.js';
-import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
+import { SLOT_COUNT, type SlotRange } from '../datatypes/keyspace/slots.js';
 import { NO_EXTENSIONS } from './node.js';
 import { NodeFlag, type NodePorts } from './packet.js';
 import type { SavedNode, SavedState } from './saved-state.js';
@@ -14,6 +14,8 @@ export interface NewNode {
   readonly ports: NodePorts;
   /** Empty for a primary. */
   readonly primaryId: string;
+  /** Default: an equal share for each primary. */
+  readonly slots?: readonly SlotRange[];
 }
 
 /** The order of nodes: first all primaries, then a replica of each, then the next replica of each. */
@@ -32,6 +34,9 @@ export function newCluster(nodes: readonly NewNode[], hasSlots = true): readonly
     const index = primaries.findIndex(({ id }) => id === (node.primaryId || node.id));
     const { id, ip, ports, primaryId, shardId } = node;
     const isPrimary = primaryId === '';
+    const slots = noSlots();
+    const ranges = node.slots ?? (isPrimary && hasSlots ? [shareOf(index, shares)] : []);
+    for (const [first, last] of ranges) markSlots(slots, first, last, true);
     return {
       id,
       ip,
@@ -43,7 +48,7 @@ export function newCluster(nodes: readonly NewNode[], hasSlots = true): readonly
       pongReceivedAtMs: 0,
       isConnected: true,
       configEpoch: hasSlots ? index + 1 : 0,
-      slots: shareOf(isPrimary ? index : shares, shares),
+      slots,
     };
   });
   return saved.map(({ id }) => ({
@@ -58,11 +63,8 @@ export function newCluster(nodes: readonly NewNode[], hasSlots = true): readonly
   }));
 }
 
-/** The slots of one of `count` primaries, as in packets: none if there are fewer. */
-function shareOf(index: number, count: number): Uint8Array {
-  const slots = noSlots();
-  if (index >= count) return slots;
+/** The slots of one of `count` primaries. */
+export function shareOf(index: number, count: number): SlotRange {
   const startOf = (i: number) => Math.round((i * SLOT_COUNT) / count);
-  markSlots(slots, startOf(index), startOf(index + 1) - 1, true);
-  return slots;
+  return [startOf(index), startOf(index + 1) - 1];
 }

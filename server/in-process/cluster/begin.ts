@@ -1,20 +1,21 @@
 /** Makes servers of a test's process the nodes of a cluster that is ready at once. */
-import { type NewNode, newCluster, primaryIndex } from '../../../cluster/new-cluster.js';
+import { type NewNode, newCluster } from '../../../cluster/new-cluster.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { followFromStart, setLogin } from '../replica.js';
 import { waitUntil } from '../wait.js';
 import type { ClusterMember } from './cluster-member.js';
+import type { ClusterLayout } from './layout.js';
 
-/**
- * Starts a cluster.
- *
- * @param nodes - First the primaries, then a replica of each, then the next replica of each.
- */
-export async function beginCluster(nodes: readonly ClusterMember[], shards: number): Promise<void> {
+/** Starts a cluster. @internal */
+export async function beginCluster(
+  nodes: readonly ClusterMember[],
+  layout: ClusterLayout,
+): Promise<void> {
   const [first] = nodes;
   if (first === undefined) return;
+  const primaryOf = (i: number) => nodes[layout[i]?.replicaOf ?? -1];
   const saved = newCluster(
-    nodes.map((node, i) => newNode(node, nodes[primaryIndex(i, shards) ?? i])),
+    nodes.map((node, i) => ({ ...newNode(node, primaryOf(i)), slots: layout[i]?.slots ?? [] })),
   );
   for (const [i, state] of saved.entries()) nodes[i]?.join(state);
   for (const node of nodes) {
@@ -25,13 +26,13 @@ export async function beginCluster(nodes: readonly ClusterMember[], shards: numb
     setLogin(node, node);
   }
   for (const [i, node] of nodes.entries()) {
-    const primary = nodes[primaryIndex(i, shards) ?? -1];
+    const primary = primaryOf(i);
     if (primary !== undefined) followFromStart(node, primary);
   }
   // The nodes open their links now, and not with their first tick.
   for (const { cluster, engine } of nodes) engine.context.background.run(() => cluster.now.tick());
   await waitUntil('start a cluster', () => missingLink(nodes), { clock: first.clock });
-  await Promise.all(nodes.slice(shards).map((replica) => replica.inSync()));
+  await Promise.all(nodes.filter((_, i) => primaryOf(i)).map((replica) => replica.inSync()));
 }
 
 function newNode(node: ClusterMember, primary = node): NewNode {

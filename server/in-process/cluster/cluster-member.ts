@@ -1,8 +1,11 @@
 /** A server that is a node of a test's cluster. It has no `nodes.conf`: a restart hands its state on in memory. */
+
+import type { ClusterNode } from '../../../cluster/node.js';
 import { type SavedState, savedState } from '../../../cluster/saved-state.js';
 import type { Clock } from '../../../datatypes/clock.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
+import type { CloseOptions } from '../method-options.js';
 import type { MemoryAddress } from '../network/server-network.js';
 import { withoutSyncDelay } from '../replica.js';
 import { ValkeyServer } from '../valkey-server.js';
@@ -11,6 +14,10 @@ import { clusterOf, settle } from './agreement.js';
 export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
   /** All nodes of the cluster, this one among them. */
   nodes: readonly ValkeyServer[] = [];
+  /** Its own slots and role. During a restart, those of the previous engine. @internal */
+  myself: ClusterNode | null = null;
+  /** Called when the node would save `nodes.conf`, in a cluster that keeps its data. @internal */
+  onStateChange: (() => void) | null = null;
 
   get cluster(): ServerCluster {
     return clusterOf(this);
@@ -22,15 +29,25 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
     cluster.inMemory = ofModules;
     cluster.file = {
       load: () => saved,
-      save: () => {},
+      save: () => this.onStateChange?.(),
       saveAgain: () => {},
       whenSafe: (work) => work(),
     };
     cluster.load();
+    this.myself = cluster.state.myself;
     cluster.start(() => ({ tcp: this.port, tls: this.tlsPort }));
     const port = engine.context.config.values.clusterPort;
     const bus: MemoryAddress = { host: LOOPBACK_ADDRESS, port, isInMemory: true };
     cluster.bus.listen(bus);
+  }
+
+  override close(options?: CloseOptions): Promise<void> {
+    const { cluster, engine } = this;
+    const { background, isReplica } = engine.context;
+    // The next startup would return the keys of migrated slots to their owner, which may have deleted them since.
+    if (this.onStateChange !== null && !this.isClosed && !isReplica && !engine.turns.isServing)
+      background.run(() => cluster.cleaner.cleanNow(() => true));
+    return super.close(options);
   }
 
   override reset(): void {

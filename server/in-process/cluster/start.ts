@@ -1,12 +1,11 @@
-/** Starts the servers of a test's cluster, each with its own ports and files. */
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Clock } from '../../../datatypes/clock.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { type EngineOptions, type GivenConfig, givenValue } from '../engine.js';
 import { LocalNetwork } from '../network/local-network.js';
 import type { ClusterOptions } from '../options.js';
+import { ClusterDirectory } from './cluster-directory.js';
 import { ClusterMember } from './cluster-member.js';
+import { newLayout } from './layout.js';
 import { ValkeyCluster } from './valkey-cluster.js';
 
 /** The bus of the first node. Other programs cannot reach it, so it does not matter whether the port is in use. */
@@ -28,26 +27,43 @@ export function startNodes(
   const network = new LocalNetwork(clock);
   const { config = {} } = options;
   const sharesDir = !writesFiles(config);
+  const count = shards * (1 + replicas);
+  const dir = String(givenValue(config, 'dir') ?? '.');
+  const directory = sharesDir ? null : new ClusterDirectory(dir, shards, count);
+  const setupOf = (i: number) => ({
+    ...shared,
+    clock,
+    commands,
+    sharesDir,
+    config: configOf(config, i, directory),
+  });
   const nodes: ClusterMember[] = [];
   try {
-    for (let i = 0; i < shards * (1 + replicas); i++) {
-      const own = { config: configOf(config, i), port: port && port + i, sharesDir };
-      nodes.push(new ClusterMember({ ...shared, ...own, clock, commands, network }));
+    for (let i = 0; i < count; i++) {
+      nodes.push(new ClusterMember({ ...setupOf(i), network, port: port && port + i }));
     }
     // The latest claim of an address wins.
     for (const node of nodes.toReversed()) node.listenAt(...[addresses].flat());
   } catch (error) {
     for (const node of nodes) void node.close();
+    directory?.removeUnused();
     throw error;
   }
-  const cluster = new ValkeyCluster(nodes, clock, network, { shards, data });
+  const cluster = new ValkeyCluster(nodes, clock, network, data);
+  const readerOf = (i: number) =>
+    new ClusterMember({ ...setupOf(i), listen: false, network: new LocalNetwork(clock) });
   const begin = async () => {
     try {
+      if (directory !== null) await directory.open(readerOf);
+      if (nodes.some(({ isClosed }) => isClosed))
+        throw new Error('Cannot start a cluster: it is closed');
       const results = await Promise.allSettled(nodes.map((node) => node.begin()));
       for (const result of results) if (result.status === 'rejected') throw result.reason;
-      await cluster.begin();
+      directory?.attach(nodes);
+      await cluster.begin(directory?.layout ?? newLayout(shards, count));
     } catch (error) {
       await cluster.close({ save: false });
+      directory?.removeUnused();
       throw error;
     }
   };
@@ -59,15 +75,16 @@ function writesFiles(given: GivenConfig): boolean {
   return hasAof || Boolean(givenValue(given, 'save'));
 }
 
-function configOf(given: GivenConfig, index: number): GivenConfig {
+function configOf(
+  given: GivenConfig,
+  index: number,
+  directory: ClusterDirectory | null,
+): GivenConfig {
   const tlsPort = Number(givenValue(given, 'tls-port'));
-  const hasFolder = writesFiles(given);
-  const dir = join(String(givenValue(given, 'dir') ?? '.'), `node-${index}`);
-  if (hasFolder) mkdirSync(dir, { recursive: true });
   return {
     ...given,
     ...(tlsPort > 0 && { 'tls-port': tlsPort + index }),
-    ...(hasFolder && { dir }),
+    ...(directory && { dir: directory.pathOf(index) }),
     'cluster-enabled': true,
     'cluster-port': FIRST_BUS_PORT + index,
   };

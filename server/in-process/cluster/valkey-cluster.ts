@@ -26,14 +26,9 @@ import { waitUntil } from '../wait.js';
 import { clusterOf, disagreement, idOf, patienceOf, settle, viewOf } from './agreement.js';
 import { beginCluster } from './begin.js';
 import type { ClusterMember } from './cluster-member.js';
+import type { ClusterLayout } from './layout.js';
 import { moveSlots } from './move-slots.js';
 import { Router } from './router.js';
-
-/** @internal */
-export interface ClusterSetup {
-  readonly shards: number;
-  readonly data: PlainData;
-}
 
 function slotOf(key: string): number {
   const bytes = Buffer.from(key);
@@ -49,14 +44,15 @@ const A_RANGE: Requirement = {
 export class ValkeyCluster<C extends Clock = Clock> {
   /**
    * All nodes, ordered by their initial roles: the primaries in slot order, then their first replicas, then their
-   * second replicas, and so on.
+   * second replicas, and so on. A cluster that keeps its data starts with the roles that it last had.
    */
   readonly nodes: readonly ValkeyServer<C>[];
   readonly clock: C;
   /** The network between the nodes: a test can delay and cut it. Clients are not affected. */
   readonly network: LocalNetwork;
   private readonly members: readonly ClusterMember<C>[];
-  private readonly setup: ClusterSetup;
+  private readonly data: PlainData;
+  private initialLayout: ClusterLayout = [];
   private readonly router: Router;
   /** Who served what at the start. */
   private initialView = '';
@@ -68,32 +64,34 @@ export class ValkeyCluster<C extends Clock = Clock> {
     nodes: readonly ClusterMember<C>[],
     clock: C,
     network: LocalNetwork,
-    setup: ClusterSetup,
+    data: PlainData,
   ) {
     this.nodes = nodes;
     this.members = nodes;
     this.clock = clock;
     this.network = network;
-    this.setup = setup;
+    this.data = data;
     this.router = new Router(nodes);
     for (const node of nodes) node.nodes = nodes;
   }
 
   /** Joins nodes that have just started, and loads the initial data. @internal */
-  async begin(): Promise<void> {
-    await beginCluster(this.members, this.setup.shards);
+  async begin(layout = this.initialLayout): Promise<void> {
+    this.initialLayout = layout;
+    await beginCluster(this.members, layout);
     this.initialView = viewOf(this.router.informed);
     await this.loadInitialData();
     for (const node of this.nodes) node.markUnchanged();
   }
 
   private async loadInitialData(): Promise<void> {
-    for (const [node, share] of this.sharesOf(this.setup.data)) node.loadInitial(share);
+    for (const [node, share] of this.sharesOf(this.data)) node.loadInitial(share);
     await this.replicasInSync();
   }
 
   private async replicasInSync(): Promise<void> {
-    await Promise.all(this.nodes.slice(this.setup.shards).map((replica) => replica.inSync()));
+    const replicas = this.nodes.filter((_, i) => this.initialLayout[i]?.replicaOf !== null);
+    await Promise.all(replicas.map((replica) => replica.inSync()));
   }
 
   /** The URL of the first running node, from which clients discover the others. */

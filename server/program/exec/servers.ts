@@ -1,5 +1,6 @@
 /** Starts and stops the servers of `valkey-ts exec`. They run in its own process, so none can outlive it. */
-import { mkdirSync, writeSync } from 'node:fs';
+import { existsSync, mkdirSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
 import { SystemClock } from '../../../datatypes/clock.js';
 import { DeclaredUsers } from '../../acl/declared-users.js';
 import { userSettings } from '../../acl/users.js';
@@ -8,6 +9,7 @@ import { type EngineOwner, makeUsers } from '../../in-process/engine.js';
 import { startCluster, startServer, type ValkeyServer } from '../../index.js';
 import { LogOutput } from '../../log/output.js';
 import { loadModules } from '../../modules/startup.js';
+import { persists } from '../../persistence/scratch-file.js';
 import { type DescribedServer, invalidServer } from '../../redirect/project-file.js';
 import { provideModuleApi } from '../module-api.js';
 import { makeLog } from '../program-log.js';
@@ -45,14 +47,29 @@ export async function startDescribed(
     if ('shards' in options || 'replicas' in options) {
       const { cluster, ready } = startCluster(options, owner);
       await ready;
+      warnOfOtherData(cluster.nodes[0] as ValkeyServer, dir);
       return { described, nodes: cluster.nodes, keepsData };
     }
     const { server, ready } = startServer(options, undefined, owner);
     await ready;
+    warnOfOtherData(server, dir);
     return { described, nodes: [server], keepsData };
   } catch (cause) {
     throw described.origin === '' ? cause : invalidServer(described, cause);
   }
+}
+
+/** A cluster and a single server use different files, so each starts empty in the directory of the other. */
+function warnOfOtherData({ engine }: ValkeyServer, dir: string): void {
+  const { config, log } = engine.context;
+  const isNode = engine.cluster !== null;
+  if (isNode && !persists(config.values)) return;
+  const names = isNode ? [config.path('dbfilename'), config.path('appenddirname')] : ['node-0'];
+  const other = names.map((name) => join(dir, name)).find(existsSync);
+  if (other !== undefined)
+    log.warning(
+      `${other} is from a run ${isNode ? 'without' : 'with'} --shards, and is not loaded.`,
+    );
 }
 
 function ownerFor(setup: ExecSetup, args: ExecArguments): EngineOwner {
