@@ -4,9 +4,9 @@
  * Messages of Pub/Sub and of modules go last. If pings waited behind them, a node that sends many would look dead.
  */
 import type net from 'node:net';
-import Denque from 'denque';
 import { PacketStream } from '../../cluster/format/packet-stream.js';
 import { nextIteration } from '../../datatypes/event-loop.js';
+import { ByteQueue } from '../../protocol/bytes/byte-queue.js';
 import { bufferOver } from '../../protocol/bytes/bytes.js';
 import { descriptorOf, readInto, writeAtOnce } from '../context/sockets.js';
 
@@ -32,8 +32,8 @@ export class LinkSocket {
 
   private readonly owner: LinkOwner;
   private readonly stream = new PacketStream();
-  private readonly packets: Buffer[] = [];
-  private readonly messages = new Denque<Buffer>();
+  private readonly packets = new ByteQueue();
+  private readonly messages = new ByteQueue();
   /** Whether the queue has to wait: for the last write, for the end of the round, or until the connection is open. */
   private isWriting = true;
   private isClosed = false;
@@ -104,7 +104,7 @@ export class LinkSocket {
     const { descriptor, socket } = this;
     const sent = this.isWriting ? 0 : writeAtOnce(socket, descriptor, packet, 0, packet.length);
     if (sent === packet.length) return;
-    this.packets.push(Buffer.from(packet.subarray(sent)));
+    this.packets.copy(packet, sent);
     this.queueBytes += packet.length - sent;
     if (!this.isWriting) this.write();
   }
@@ -114,7 +114,7 @@ export class LinkSocket {
    * it. Its bytes must stay as they are.
    */
   sendMessage(packet: Buffer): void {
-    this.messages.push(packet);
+    this.messages.push({ bytes: packet });
     this.queueBytes += packet.length;
     if (this.isWriting) return;
     this.isWriting = true;
@@ -123,10 +123,10 @@ export class LinkSocket {
 
   /** Hands some of the queue to the socket, and goes on when the system has taken it. */
   private write(): void {
-    const part = this.packets.splice(0);
-    let size = part.reduce((sum, { length }) => sum + length, 0);
+    const part: Uint8Array[] = this.packets.byteLength > 0 ? [this.packets.takeAll()] : [];
+    let size = part[0]?.length ?? 0;
     while (size < PART_BYTES) {
-      const message = this.messages.shift();
+      const message = this.messages.shift()?.bytes;
       if (message === undefined) break;
       part.push(message);
       size += message.length;

@@ -5,6 +5,7 @@
  * the rest waits here, as parts that are not copied before, until the thread has written what it has.
  */
 
+import { ByteQueue } from '../../protocol/bytes/byte-queue.js';
 import { copied } from '../../protocol/bytes/byte-views.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
@@ -56,9 +57,8 @@ export class ThreadTransport implements ThreadedConnection {
   /** Bytes sent to the thread, modulo 2^32, as `accepted` counts. */
   private sent: number;
   /** The replies that wait for the thread. Of the first part, only the bytes from `waitingFrom` on are left. */
-  private readonly waiting: ReplyPart[] = [];
+  private readonly waiting = new ByteQueue();
   private waitingFrom = 0;
-  private waitingBytes = 0;
   /** Whether the thread was asked to say when it has written all. */
   private isConfirming = false;
   private isEnding = false;
@@ -85,7 +85,7 @@ export class ThreadTransport implements ThreadedConnection {
   }
 
   get unsentBytes(): number {
-    return this.isDestroyed ? 0 : this.waitingBytes + this.underWay;
+    return this.isDestroyed ? 0 : this.waiting.byteLength - this.waitingFrom + this.underWay;
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
@@ -99,7 +99,7 @@ export class ThreadTransport implements ThreadedConnection {
 
   sendSome(bytes: Uint8Array, start: number, end: number): number {
     this.parts.stats.writes++;
-    if (!this.isOpen || this.waiting.length > 0 || this.parts.sender.isBlocked) return 0;
+    if (!this.isOpen || this.waiting.chunkCount > 0 || this.parts.sender.isBlocked) return 0;
     const length = Math.min(end - start, WINDOW_BYTES - this.underWay);
     if (length <= 0) return 0;
     this.parts.sender.send(ToThread.data, this.number, bytes, start, start + length);
@@ -114,28 +114,27 @@ export class ThreadTransport implements ThreadedConnection {
 
   private wait(part: ReplyPart): void {
     if (this.isDestroyed) return part.done?.();
+    const isFirst = this.waiting.chunkCount === 0;
     this.waiting.push(part);
-    this.waitingBytes += part.bytes.length;
-    if (this.waiting.length === 1) this.sendOn();
+    if (isFirst) this.sendOn();
   }
 
   /** Sends as much as may be under way of what waits. */
   sendOn(): void {
     const { parts, waiting } = this;
     if (!this.isOpen) return;
-    while (waiting.length > 0) {
+    while (waiting.chunkCount > 0) {
       if (parts.sender.isBlocked) {
         parts.stalled.add(this);
         return;
       }
-      const { bytes, done } = waiting[0] as ReplyPart;
+      const { bytes, done } = waiting.peek() as ReplyPart;
       const room = Math.min(WINDOW_BYTES - this.underWay, MAX_MESSAGE_BYTES);
       if (room <= 0) return this.confirm();
       const end = Math.min(bytes.length, this.waitingFrom + room);
       parts.sender.send(ToThread.data, this.number, bytes, this.waitingFrom, end);
       const length = end - this.waitingFrom;
       this.sent = (this.sent + length) | 0;
-      this.waitingBytes -= length;
       this.waitingFrom = end;
       if (end < bytes.length) continue;
       waiting.shift();
@@ -167,7 +166,7 @@ export class ThreadTransport implements ThreadedConnection {
   end(): void {
     if (this.isEnding) return;
     this.isEnding = true;
-    if (this.waiting.length === 0) this.tellEnd();
+    if (this.waiting.chunkCount === 0) this.tellEnd();
   }
 
   private tellEnd(): void {
@@ -237,7 +236,7 @@ export class ThreadTransport implements ThreadedConnection {
 
   private dropWaiting(): void {
     this.parts.stalled.delete(this);
-    this.waitingBytes = 0;
-    for (const { done } of this.waiting.splice(0)) done?.();
+    this.waitingFrom = 0;
+    this.waiting.clear();
   }
 }

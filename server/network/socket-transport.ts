@@ -76,7 +76,7 @@ export class SocketTransport implements Transport {
     this.waitingWrites = this.unsentBytes === 0 ? 0 : this.waitingWrites + 1;
     if (this.waitingWrites <= MAX_WAITING_WRITES || bytes.length >= JOINED_BYTES) {
       this.writeJoined();
-      this.socket.write(bytes);
+      this.enqueue(bytes);
       return;
     }
     if (this.joined === null) {
@@ -88,10 +88,15 @@ export class SocketTransport implements Transport {
     if (this.joined.used >= JOINED_BYTES) this.writeJoined();
   }
 
-  private writeJoined(): void {
+  /** Hands bytes to the stream. @param done - Called when they are no longer needed, also if the connection has closed. */
+  protected enqueue(bytes: Uint8Array, done?: () => void): void {
+    this.socket.write(bytes, done);
+  }
+
+  protected writeJoined(): void {
     const { joined, socket } = this;
     this.joined = null;
-    if (joined !== null && !socket.destroyed) socket.write(joined.bytes.subarray(0, joined.used));
+    if (joined !== null && !socket.destroyed) this.enqueue(joined.bytes.subarray(0, joined.used));
   }
 
   sendSome(bytes: Uint8Array, start: number, end: number): number {
@@ -102,7 +107,7 @@ export class SocketTransport implements Transport {
   sendAll(parts: readonly ReplyPart[]): void {
     this.writeJoined();
     this.socket.cork();
-    for (const { bytes, done } of parts) this.socket.write(bytes, done);
+    for (const { bytes, done } of parts) this.enqueue(bytes, done);
     this.socket.uncork();
   }
 

@@ -1,7 +1,6 @@
 /** A WebSocket as a client's transport: its messages carry RESP, cut anywhere. */
 import type net from 'node:net';
 import type { WebSocket } from 'ws';
-import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import { SocketTransport } from './socket-transport.js';
 
@@ -20,14 +19,10 @@ export class WebSocketTransport extends SocketTransport {
     this.isSecure = 'encrypted' in socket;
   }
 
-  override get unsentBytes(): number {
-    return this.channel.bufferedAmount;
-  }
-
   /** Replies are copied, as for TLS, so that the server's reply buffer need not wait for Node. */
   override send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const isWaiting = this.unsentBytes > 0;
-    this.sendMessages(Buffer.from(bytes.subarray(start, end)));
+    this.write(Buffer.from(bytes.subarray(start, end)));
     return !isWaiting;
   }
 
@@ -35,14 +30,7 @@ export class WebSocketTransport extends SocketTransport {
     return 0;
   }
 
-  override sendAll(parts: readonly ReplyPart[]): void {
-    this.socket.cork();
-    for (const { bytes, done } of parts) this.sendMessages(bytes, done);
-    this.socket.uncork();
-  }
-
-  /** @param done - Called when the bytes are no longer needed, also if the connection has closed. */
-  private sendMessages(bytes: Uint8Array, done?: () => void): void {
+  protected override enqueue(bytes: Uint8Array, done?: () => void): void {
     let at = 0;
     for (; bytes.length - at > MAX_MESSAGE_BYTES; at += MAX_MESSAGE_BYTES) {
       this.channel.send(bytes.subarray(at, at + MAX_MESSAGE_BYTES));
@@ -51,6 +39,7 @@ export class WebSocketTransport extends SocketTransport {
   }
 
   override end(): void {
+    this.writeJoined();
     this.channel.close();
     super.end();
   }

@@ -15,8 +15,8 @@ const LIMITS: ParserLimits = { maxBulkBytes: Number.MAX_SAFE_INTEGER, authentica
 export interface ChangeFeedParts {
   readonly ranges: SlotRanges;
   readonly commands: { resolve(request: Request): CommandEntry | undefined };
-  /** Takes whole requests. The bytes stay valid. */
-  readonly write: (bytes: Uint8Array) => void;
+  /** Takes whole requests. The bytes are valid only during the call. */
+  readonly write: (bytes: Uint8Array, start?: number, end?: number) => void;
 }
 
 export class ChangeFeed implements PropagationSink {
@@ -44,8 +44,7 @@ export class ChangeFeed implements PropagationSink {
       if (slot < 0 || !parts.ranges.has(slot)) continue;
       if (database !== this.selected) parts.write(encodeRequest(['SELECT', database]));
       this.selected = database;
-      // `slice` would not copy a Buffer.
-      parts.write(Uint8Array.from(bytes.subarray(parser.requestStart, parser.at)));
+      parts.write(bytes, parser.requestStart, parser.at);
     }
   }
 

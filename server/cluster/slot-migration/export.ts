@@ -17,6 +17,7 @@ import { systemErrorText } from '../../../persistence/strerror.js';
 import type { Request } from '../../../protocol/request.js';
 import { traceOf } from '../../../protocol/thrown.js';
 import type { Clients } from '../../clients/clients.js';
+import { exceedsOutputLimit } from '../../clients/output-limits.js';
 import type { ClientPause } from '../../clients/pause.js';
 import type { Client } from '../../clients/state/client.js';
 import type { CommandEntry } from '../../command-table/table.js';
@@ -66,6 +67,7 @@ export class SlotExport implements SnapshotJob {
   private readonly context: ServerContext;
   private readonly parts: ExportParts;
   private readonly pace = new Pace();
+  private readonly output = { softLimitSinceMs: 0 };
   private socket: net.Socket | null = null;
   private link: ExportLink | null = null;
   private client: Client | null = null;
@@ -245,7 +247,10 @@ export class SlotExport implements SnapshotJob {
     this.feed = new ChangeFeed({
       ranges: job.ranges,
       commands: parts.commands,
-      write: (bytes) => this.addChange(bytes),
+      write: (bytes, start, end) => {
+        link.addChange(bytes, start, end);
+        this.enforceOutputLimit();
+      },
     });
     effects.addSink(this.feed);
   }
@@ -258,12 +263,12 @@ export class SlotExport implements SnapshotJob {
     link.sendChanges();
   }
 
-  /** Queues a write for the target. If the writes exceed the hard output limit of replicas, the migration fails. */
-  private addChange(bytes: Uint8Array): void {
-    const { config, log } = this.context;
-    const { hardBytes } = config.values.clientOutputBufferLimit.replica;
-    this.link?.addChange(bytes);
-    if (hardBytes === 0 || (this.link?.changeBytes ?? 0) <= hardBytes) return;
+  /** Fails the migration if the queued writes exceed the output limit of replicas. */
+  private enforceOutputLimit(): void {
+    const { config, dateMs, log, stats } = this.context;
+    const limit = config.values.clientOutputBufferLimit.replica;
+    if (!exceedsOutputLimit(limit, this.link?.changeBytes ?? 0, this.output, dateMs)) return;
+    stats.outputBufferLimitDisconnections++;
     log.warning(`Slot migration ${this.job}: the target is beyond the output limit of replicas.`);
     this.link?.close();
   }
@@ -339,6 +344,7 @@ export class SlotExport implements SnapshotJob {
       context.log.warning(`Timing out slot migration ${job} after not receiving ack for too long`);
       return this.fail('Timed out after too long with no interaction');
     }
+    this.enforceOutputLimit();
     if (job.state === 'waiting-to-snapshot') this.beginSnapshot();
     else if (job.state === 'waiting-to-pause') this.pauseIfNearlyDone();
     else if (job.state === 'failover-paused' && this.isPauseOver) {

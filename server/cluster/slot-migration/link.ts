@@ -7,6 +7,7 @@
 import type net from 'node:net';
 import { BufferPool } from '../../../persistence/durable-file.js';
 import type { SnapshotSink } from '../../../persistence/snapshot.js';
+import { ByteQueue } from '../../../protocol/bytes/byte-queue.js';
 import { encodeWords } from '../../../protocol/request-writer.js';
 import type { Stats } from '../../metrics/stats.js';
 import { LineInput } from '../../replication/line-input.js';
@@ -27,15 +28,13 @@ export class ExportLink implements SnapshotSink {
   isHeldBack = false;
   /** Bytes of changes that were handed to the network. */
   sentBytes = 0;
-  /** Bytes of changes that are queued here. */
-  changeBytes = 0;
 
   private readonly socket: net.Socket;
   private readonly stats: ExportLinkParts['stats'];
   private readonly input = new LineInput();
   /** The memory of parts of the snapshot that are sent. */
   private readonly spares = new BufferPool();
-  private changes: Uint8Array[] = [];
+  private readonly changes = new ByteQueue();
   private isSendingSoon = false;
 
   constructor({ socket, stats, received, closed }: ExportLinkParts) {
@@ -50,6 +49,11 @@ export class ExportLink implements SnapshotSink {
     });
     socket.on('drain', () => this.sendChanges());
     socket.on('close', closed);
+  }
+
+  /** Bytes of changes that are queued here. */
+  get changeBytes(): number {
+    return this.changes.byteLength;
   }
 
   /** How much the other node has not been sent, in bytes. */
@@ -80,10 +84,10 @@ export class ExportLink implements SnapshotSink {
     this.addChange(encodeWords(words));
   }
 
-  /** Sends requests that change keys, at the end of the turn. */
-  addChange(bytes: Uint8Array): void {
-    this.changes.push(bytes);
-    this.changeBytes += bytes.length;
+  /** Sends a copy of requests that change keys, at the end of the turn. */
+  addChange(bytes: Uint8Array, start?: number, end?: number): void {
+    if (this.socket.destroyed) return;
+    this.changes.copy(bytes, start, end);
     if (this.isSendingSoon || this.isHeldBack) return;
     this.isSendingSoon = true;
     queueMicrotask(() => {
@@ -95,22 +99,16 @@ export class ExportLink implements SnapshotSink {
   /** Hands the network what it can take. */
   sendChanges(): void {
     const { changes, socket } = this;
-    if (this.isHeldBack || socket.destroyed || changes.length === 0) return;
-    let count = 0;
-    let bytes = 0;
-    while (count < changes.length && socket.writableLength + bytes < MAX_UNSENT_BYTES) {
-      bytes += changes[count++]?.length ?? 0;
-    }
-    if (count === 0) return;
-    socket.write(Buffer.concat(changes.splice(0, count)), () => this.sendChanges());
-    this.changeBytes -= bytes;
-    this.sentBytes += bytes;
-    this.stats.slotExportBytes += bytes;
+    if (this.isHeldBack || socket.destroyed || socket.writableLength >= MAX_UNSENT_BYTES) return;
+    const bytes = changes.shift()?.bytes;
+    if (bytes === undefined) return;
+    socket.write(bytes, () => this.sendChanges());
+    this.sentBytes += bytes.length;
+    this.stats.slotExportBytes += bytes.length;
   }
 
   close(): void {
-    this.changes = [];
-    this.changeBytes = 0;
+    this.changes.clear();
     this.socket.destroy();
   }
 }

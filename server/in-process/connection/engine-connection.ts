@@ -2,6 +2,8 @@
  * A client inside this process that sends requests and reads replies as bytes. EngineStream and EngineSocket use it.
  * Replies that they have not read yet count towards `client-output-buffer-limit`.
  */
+
+import { ByteQueue } from '../../../protocol/bytes/byte-queue.js';
 import { MAX_CLIENTS } from '../../../protocol/refusals/clients.js';
 import type { Request } from '../../../protocol/request.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
@@ -55,8 +57,7 @@ export class EngineConnection extends ProcessTransport {
   private login: UrlLogin | null = null;
   /** Null when the connection was refused because of `maxclients`. */
   private client: Client | null = null;
-  private replies: Buffer[] = [];
-  private repliesBytes = 0;
+  private readonly replies = new ByteQueue();
   /** While the connection moves: the first byte of each reply, which the client must not get. */
   private hiddenReplies: number[] | null = null;
 
@@ -147,11 +148,7 @@ export class EngineConnection extends ProcessTransport {
 
   /** Returns and removes all unread replies; null when there are none. */
   read(): Buffer | null {
-    const { replies } = this;
-    if (replies.length === 0) return null;
-    this.replies = [];
-    this.repliesBytes = 0;
-    return replies.length === 1 ? (replies[0] as Buffer) : Buffer.concat(replies);
+    return this.replies.byteLength === 0 ? null : this.replies.takeAll();
   }
 
   /** Ends the connection from the client's side. Requests that were written before still run. */
@@ -179,13 +176,12 @@ export class EngineConnection extends ProcessTransport {
   }
 
   override get unsentBytes(): number {
-    return this.repliesBytes;
+    return this.replies.byteLength;
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     if (this.hasEnded || this.hiddenReplies?.push(bytes[start] as number)) return true;
-    this.replies.push(Buffer.from(bytes.subarray(start, end)));
-    this.repliesBytes += end - start;
+    this.replies.copy(bytes, start, end);
     this.reader.replied();
     return true;
   }

@@ -8,6 +8,7 @@
 import type net from 'node:net';
 import { nextIteration } from '../../../datatypes/event-loop.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
+import { ByteQueue } from '../../../protocol/bytes/byte-queue.js';
 import { encodeWords } from '../../../protocol/request-writer.js';
 import {
   type BulkHeader,
@@ -69,7 +70,7 @@ export class PrimaryLink implements HandshakeHost {
   /** The second connection of a dual-channel sync. */
   private rdbChannel: RdbChannel | null = null;
   /** The stream that arrived before its client exists, e.g. during a dual-channel load; null before the stream. */
-  private pendingStream: Buffer[] | null = null;
+  private pendingStream: ByteQueue | null = null;
   pendingBytes = 0;
   peakPendingBytes = 0;
   /** Dual-channel sync: whether the RDB is loaded, and +CONTINUE is still outstanding. */
@@ -310,7 +311,7 @@ export class PrimaryLink implements HandshakeHost {
     this.socket = null;
     this.input.take();
     // Counted as lazily freed: the garbage collector frees the buffered stream.
-    this.context.keyspace.lazyFree.freedObjects += this.pendingStream?.length ?? 0;
+    this.context.keyspace.lazyFree.freedObjects += this.pendingStream?.chunkCount ?? 0;
     this.pendingStream = null;
     this.pendingBytes = 0;
     this.waitsForPsync = false;
@@ -350,7 +351,7 @@ export class PrimaryLink implements HandshakeHost {
    * buffers.
    */
   private bufferStream(socket: net.Socket, bytes: Buffer): void {
-    this.pendingStream?.push(bytes);
+    this.pendingStream?.push({ bytes });
     this.pendingBytes += bytes.length;
     this.peakPendingBytes = Math.max(this.peakPendingBytes, this.pendingBytes);
     const { hardBytes } = this.settings.clientOutputBufferLimit.replica;
@@ -430,7 +431,7 @@ export class PrimaryLink implements HandshakeHost {
       },
       keepAlive: () => socket.write('\n'),
       received: () => {
-        if (source === socket) this.pendingStream = [];
+        if (source === socket) this.pendingStream = new ByteQueue();
       },
       ended: (succeeded) => {
         if (!succeeded) return this.handshake.loadFailed(this.nowMs);
@@ -452,7 +453,7 @@ export class PrimaryLink implements HandshakeHost {
   continueStream(id: string): void {
     const { socket } = this;
     if (socket === null) return;
-    this.pendingStream = [];
+    this.pendingStream = new ByteQueue();
     if (this.rdbChannel !== null) return;
     if (this.waitsForPsync) {
       this.waitsForPsync = false;
@@ -470,7 +471,7 @@ export class PrimaryLink implements HandshakeHost {
     nextIteration(() => {
       if (this.socket !== socket) return;
       this.context.attempt('when the stream of the primary began', () => {
-        const pendingStream = Buffer.concat(this.pendingStream ?? []);
+        const pendingStream = this.pendingStream?.takeAll() ?? Buffer.alloc(0);
         this.socket = null;
         this.pendingStream = null;
         this.pendingBytes = 0;
