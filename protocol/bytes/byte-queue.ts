@@ -67,6 +67,14 @@ export class ByteQueue {
 
   /** Removes all bytes, and returns them. No chunk may have a `done`. */
   takeAll(): Buffer {
+    const { tail } = this;
+    // Usually there was a single write.
+    if (tail !== null && tail.length === this.tailBytes && this.chunks.isEmpty()) {
+      this.tail = null;
+      this.tailBytes = 0;
+      this.byteLength = 0;
+      return tail;
+    }
     const all: Uint8Array[] = [];
     for (let chunk = this.shift(); chunk; chunk = this.shift()) all.push(chunk.bytes);
     return all.length === 1 ? bufferOver(all[0] as Uint8Array) : Buffer.concat(all);
