@@ -192,6 +192,8 @@ export class PathHash extends Collection {
       sum += path.bytes(samples);
       if (++seen === samples) break;
     }
-    return this.paths.bytes + Math.round((sum / Math.max(seen, 1)) * this.pathCount);
+    return (
+      this.paths.sampledBytes(samples) + Math.round((sum / Math.max(seen, 1)) * this.pathCount)
+    );
   }
 }

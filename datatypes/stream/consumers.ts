@@ -14,6 +14,7 @@ import { IdIndex } from '../store/records/id-index.js';
 import { NameIndex } from '../store/records/name-index.js';
 import { NamedBlock, nameLayout } from '../store/records/named-block.js';
 import { NumberedBlocks } from '../store/records/numbered-blocks.js';
+import { sampledSum } from './sampling.js';
 
 /** The value of `activeAtMs` for a consumer that never got an entry. */
 export const NEVER_ACTIVE = -1;
@@ -159,9 +160,11 @@ export class Consumers {
   }
 
   /** Bytes of the consumers and their tables. */
-  get bytes(): number {
-    let bytes = this.byName.bytes + this.byNumber.bytes;
-    for (const { block, pending } of this) bytes += this.arena.capacity(block) + pending.bytes;
-    return bytes;
+  bytes(samples: number): number {
+    const bytesOf = ({ block, pending }: Consumer) =>
+      this.arena.capacity(block) + pending.sampledBytes(samples);
+    return (
+      this.byName.sampledBytes(samples) + this.byNumber.bytes + sampledSum(this, samples, bytesOf)
+    );
   }
 }

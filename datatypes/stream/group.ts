@@ -278,10 +278,10 @@ export class ConsumerGroup extends NamedBlock {
   }
 
   /** The size of the group with its consumers and pending entries, in bytes. */
-  get bytes(): number {
-    const derivedBytes = this.order.bytes + this.unchecked.bytes;
-    return (
-      this.arena.capacity(this.block) + this.pending.bytes + this.consumers.bytes + derivedBytes
-    );
+  bytes(samples: number): number {
+    let bytes = this.arena.capacity(this.block) + this.consumers.bytes(samples);
+    for (const list of [this.pending, this.order, this.unchecked])
+      bytes += list.sampledBytes(samples);
+    return bytes;
   }
 }

@@ -2,6 +2,7 @@
 import { type Arena, NONE, type Ref } from '../store/arena.js';
 import { NameIndex } from '../store/records/name-index.js';
 import { ConsumerGroup, GROUP_NAME, UNKNOWN_READ } from './group.js';
+import { sampledSum } from './sampling.js';
 
 /** Groups freed in one slice at most, even if they are small. */
 const GROUPS_PER_SLICE = 20;
@@ -86,9 +87,9 @@ export class Groups {
   }
 
   /** Bytes of the groups with all that belongs to them. */
-  get bytes(): number {
-    let { bytes } = this.byName;
-    for (const group of this) bytes += group.bytes;
-    return bytes;
+  bytes(samples: number): number {
+    return (
+      this.byName.sampledBytes(samples) + sampledSum(this, samples, (group) => group.bytes(samples))
+    );
   }
 }

@@ -10,7 +10,6 @@ import { RecordPlace } from '../store/records/record-list.js';
 import { type Consumer, NEVER_ACTIVE } from './consumers.js';
 import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import { lagOf } from './lag.js';
-import { radixNodes } from './radix-nodes.js';
 import { StreamReports } from './released.js';
 import { readStream, replyEntry, replyId, scratchOf } from './shared.js';
 import type { Stream } from './value.js';
@@ -184,7 +183,7 @@ function replyHead(call: Call, found: Stream, more: number): void {
   label(call, 'radix-tree-keys');
   reply.integer(found.nodes.size);
   label(call, 'radix-tree-nodes');
-  reply.integer(radixNodes(found.nodes));
+  reply.integer(found.radixNodes);
   label(call, 'last-generated-id');
   replyId(call, found.lastId);
   label(call, 'max-deleted-entry-id');

@@ -12,6 +12,7 @@
  *   word 14  number of entries, an int64
  *   word 16  nodes: an `IdIndex`
  *   word 17  groups: a `NameIndex`
+ *   word 18  `radixNodes` - 1
  */
 import { type Count, incrementInt64, readInt64, writeInt64 } from '../../protocol/bytes/int64.js';
 import { INT64_MAX } from '../../protocol/bytes/numbers.js';
@@ -24,6 +25,7 @@ import { IdIndex } from '../store/records/id-index.js';
 import { RecordPlace } from '../store/records/record-list.js';
 import { StreamCursor } from './cursor.js';
 import { Groups } from './groups.js';
+import { radixNodesFor } from './radix-nodes.js';
 
 const LAST_ID = 0;
 const FIRST_ID = 4;
@@ -32,7 +34,8 @@ const ENTRIES_ADDED = 12;
 const LENGTH = 14;
 const NODES = 16;
 const GROUPS = 17;
-const STATE_WORDS = 18;
+const RADIX_NODES = 18;
+const STATE_WORDS = 19;
 
 /** The size limit of nodes whatever the settings say, in bytes. */
 const MAX_NODE_BYTES = 2 ** 30;
@@ -182,6 +185,15 @@ export class Stream extends Collection {
     writeInt64(this.words, this.at + LENGTH, length);
   }
 
+  /** See radix-nodes.ts. */
+  get radixNodes(): number {
+    return (this.words[this.at + RADIX_NODES] as number) + 1;
+  }
+
+  private set radixNodes(count: number) {
+    this.words[this.at + RADIX_NODES] = count - 1;
+  }
+
   get size(): number {
     let size = this.nodes.size + this.groups.size;
     for (const group of this.groups) size += group.size;
@@ -195,7 +207,7 @@ export class Stream extends Collection {
     if (!fits) node.create(id, data);
     try {
       node.append(id, data);
-      if (!fits) nodes.insert(id, place);
+      if (!fits) this.insertNode(id, place);
     } catch (error) {
       if (!fits) arena.release(node.listpack.block);
       throw error;
@@ -242,10 +254,19 @@ export class Stream extends Collection {
     return true;
   }
 
+  /** Adds an ID to `nodes`, and sets `place` to it. The caller stores the node's block there. */
+  insertNode(id: StreamId, place: RecordPlace): void {
+    const added = radixNodesFor(this.nodes, id);
+    this.nodes.insert(id, place);
+    this.radixNodes += added;
+  }
+
   /** Removes the node at `place`, which is then at the next one. The caller updates `length`. */
   dropNode(place: RecordPlace): void {
     this.arena.release(this.nodes.word(place, 0));
+    const id = this.nodes.readId(place, new StreamId());
     this.nodes.removeAt(place);
+    this.radixNodes -= radixNodesFor(this.nodes, id);
   }
 
   /** Sets `firstId` to the ID of the first entry. */
@@ -293,6 +314,7 @@ export class Stream extends Collection {
   duplicate(): Stream {
     return filled(new Stream(this.memory).create(), (copy) => {
       copy.nodes.copyFrom(this.nodes, true);
+      copy.radixNodes = this.radixNodes;
       copy.length = this.length;
       copy.lastId = this.lastId;
       copy.firstId = this.firstId;
@@ -312,7 +334,7 @@ export class Stream extends Collection {
       seen++;
     }
     if (seen < nodes.size) nodeBytes = Math.round((nodeBytes / seen) * nodes.size);
-    return nodeBytes + nodes.bytes + this.groups.bytes;
+    return nodeBytes + nodes.sampledBytes(samples) + this.groups.bytes(samples);
   }
 }
 

@@ -95,7 +95,7 @@ class StreamReader {
     const { textBytes, textStart, textEnd } = reader;
     if (!this.checker.check(id.readBytes(key, 0), textBytes, textStart, textEnd)) return false;
     const { block } = node.listpack.load(textBytes, textStart, textEnd);
-    nodes.insert(id, place);
+    this.stream.insertNode(id, place);
     nodes.setWord(place, 0, block);
     return true;
   }

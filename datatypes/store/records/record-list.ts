@@ -158,10 +158,20 @@ export abstract class RecordList {
 
   /** Bytes of the arena that the list takes. */
   get bytes(): number {
-    const { arena, chunkCount, root } = this;
-    let bytes = this.isDirectory(root) ? arena.capacity(root) : 0;
-    for (let i = 0; i < chunkCount; i++) bytes += arena.capacity(this.chunkAt(i));
-    return bytes;
+    return this.sampledBytes(0);
+  }
+
+  /** Like `bytes`, estimated from the first `samples` chunks and the last one, which is still growing. 0: from all. @internal */
+  sampledBytes(samples: number): number {
+    const { arena, root } = this;
+    if (!this.isDirectory(root)) return root === NONE ? 0 : arena.capacity(root);
+    const last = this.chunkCount - 1;
+    const seen = Math.min(samples || last, last);
+    let bytes = 0;
+    for (let i = 0; i < seen; i++) bytes += arena.capacity(this.chunkAt(i));
+    return (
+      arena.capacity(root) + arena.capacity(this.chunkAt(last)) + Math.round((bytes / seen) * last)
+    );
   }
 
   /**
