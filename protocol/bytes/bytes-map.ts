@@ -5,6 +5,7 @@
  * go into a map by text, so that lookups stay fast.
  */
 import { equalBytes, toLatin1 } from './bytes.js';
+import { NameMap } from './name-map.js';
 
 /** Hashes `bytes[start, end)`. For keys that clients choose, it must use a secret seed. */
 export type BytesHash = (bytes: Uint8Array, start: number, end: number) => number;
@@ -19,11 +20,11 @@ interface Node<T> {
 const MAX_CHAIN = 8;
 
 /** The methods take the key's hash as an optional argument, for callers that already have it. */
-export class BytesMap<T> {
+export class BytesMap<T extends object | number> {
   private readonly hash: BytesHash;
-  private readonly chains = new Map<number, Node<T>>();
+  private readonly chains = new NameMap<number, Node<T>>();
   /** Values of keys whose chain was full, by the key's text with one character per byte. */
-  private readonly overflow = new Map<string, T>();
+  private readonly overflow = new NameMap<string, T>();
   private count = 0;
 
   constructor(hash: BytesHash) {

@@ -62,7 +62,7 @@ export class DeclaredUsers {
     return null;
   }
 
-  private makeRoles(log: LogWriter): Roles | null {
+  private makeRoles(log: LogWriter): Map<string, Role> | null {
     const roles = new Map<string, Role>();
     for (const [name, rules] of this.rulesOfRoles) {
       const role = new Role(name, this.settings);

@@ -16,7 +16,7 @@ export class Role extends Rights {
 }
 
 /** By name. */
-export type Roles = ReadonlyMap<string, Role>;
+export type Roles = Pick<ReadonlyMap<string, Role>, 'get'>;
 
 /** Why a name could not be read back from `role=a,b` or a file; undefined if it could. */
 export function faultOfRoleName(name: string): string | undefined {

@@ -1,4 +1,6 @@
 /** The users and roles of a server, by name. */
+
+import { NameMap } from '../../protocol/bytes/name-map.js';
 import type { CommandTable } from '../command-table/table.js';
 import type { Config } from '../config/config.js';
 import type { UserSettings } from './rights.js';
@@ -40,9 +42,9 @@ export function overriddenPassword(
 export class Users {
   /** The user of clients that have not logged in. It is never replaced or removed. */
   readonly default: User;
-  readonly roles = new Map<string, Role>();
+  readonly roles = new NameMap<string, Role>();
   private readonly settings: UserSettings;
-  private readonly byName = new Map<string, User>();
+  private readonly byName = new NameMap<string, User>();
 
   constructor(commands: CommandTable, config: Config) {
     this.settings = userSettings(commands, config);

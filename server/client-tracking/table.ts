@@ -7,8 +7,9 @@
  */
 import { OLD_BYTES } from '../../datatypes/heap.js';
 import type { Arena } from '../../datatypes/store/arena.js';
+import { NameMap } from '../../protocol/bytes/name-map.js';
 
-/** A `Map` holds at maximum 2^24 entries. */
+/** A `Map` holds at maximum 2^24 entries, including the empty ones of a `NameMap`. */
 const MAX_KEYS = 16_000_000;
 /** The table is a cache, and leaves most of the heap to what cannot be dropped. */
 const MAX_BYTES = OLD_BYTES / 8;
@@ -24,7 +25,7 @@ const READER_BYTES = 30;
 export class TrackingTable {
   private readonly arena: Arena;
   /** For each key, as Latin-1 text, the ID of the only client that read it, or a set of IDs. */
-  private readonly readers = new Map<string, number | Set<number>>();
+  private readonly readers = new NameMap<string, number | Set<number>>();
   private itemCount = 0;
   private batchSize = REMOVED_AT_ONCE;
   /** Estimated memory of the table. */
@@ -115,11 +116,11 @@ export class TrackingTable {
 
   /**
    * Returns keys to be removed because the table has more than `limit` or is too large, the oldest first. A long excess is returned in
-   * several calls.
+   * several calls. Each key must be removed before the next one is read.
    *
    * @param limit - The setting `tracking-table-max-keys`; 0 for no limit.
    */
-  keysOverLimit(limit: number): readonly string[] {
+  keysOverLimit(limit: number): Iterable<string> {
     const maximum = limit === 0 ? MAX_KEYS : Math.min(limit, MAX_KEYS);
     const { size } = this.readers;
     const fitting = this.bytes > MAX_BYTES ? Math.floor((size * MAX_BYTES) / this.bytes) : size;
@@ -130,12 +131,11 @@ export class TrackingTable {
     }
     const count = Math.min(excess, this.batchSize);
     this.batchSize = count === excess ? REMOVED_AT_ONCE : this.batchSize + REMOVED_AT_ONCE;
-    const keys: string[] = [];
-    for (const key of this.readers.keys()) {
-      if (keys.length === count) break;
-      keys.push(key);
-    }
-    return keys;
+    return this.oldest(count);
+  }
+
+  private *oldest(count: number): Generator<string> {
+    for (let i = 0; i < count; i++) yield this.readers.nextToEvict() as string;
   }
 }
 

@@ -126,6 +126,8 @@ function losesChannels(user: User, allowed: readonly string[]): boolean {
 function mayKeepSubscriptions({ subscriptions }: Client, allowed: readonly string[]): boolean {
   if (subscriptions === null) return true;
   return TOPIC_KINDS.every((kind) =>
-    [...subscriptions[kind]].every(({ name }) => allowsChannel(allowed, name, kind === 'pattern')),
+    [...subscriptions[kind].values()].every(({ name }) =>
+      allowsChannel(allowed, name, kind === 'pattern'),
+    ),
   );
 }

@@ -46,7 +46,7 @@ function unsubscribeFrom(call: ServerCall, event: string, kind: TopicKind): void
   if (call.argc > 1) for (let i = 1; i < call.argc; i++) leave(call.bytes(i));
   // A client without subscriptions gets one confirmation without a name.
   else if (countOf(client, kind) === 0) confirm(call, event, kind, null);
-  else for (const { name } of client.subscriptions?.[kind] ?? []) leave(name);
+  else for (const { name } of client.subscriptions?.[kind].values() ?? []) leave(name);
 }
 
 const subscribe = command(

@@ -8,6 +8,7 @@
 import { copied } from '../../protocol/bytes/byte-views.js';
 import { globMatch } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
+import { NameMap } from '../../protocol/bytes/name-map.js';
 import { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';
 import type { Client } from '../clients/state/client.js';
@@ -41,6 +42,7 @@ export class Pubsub {
   private readonly topics: { readonly [kind in TopicKind]: BytesMap<Topic> };
   /** The values of `topics.pattern`. Each message visits them all, which is faster in a Set. */
   private readonly patterns = new Set<Topic>();
+  private nextTopicId = 0;
 
   constructor(context: ServerContext, clients: Clients, pushes: PushQueue) {
     this.context = context;
@@ -76,16 +78,20 @@ export class Pubsub {
     const topics = this.topics[kind];
     let topic = topics.get(name);
     if (topic === undefined) {
-      topic = { name: copied(name), clients: new Set() };
+      topic = { id: this.nextTopicId++, name: copied(name), clients: new Set() };
       topics.add(topic.name, topic);
       if (kind === 'pattern') this.patterns.add(topic);
       this.context.arena.outsideBytes += TOPIC_BYTES + name.length;
     }
     if (client.subscriptions === null) {
-      client.subscriptions = { channel: new Set(), pattern: new Set(), shardChannel: new Set() };
+      client.subscriptions = {
+        channel: new NameMap(),
+        pattern: new NameMap(),
+        shardChannel: new NameMap(),
+      };
       this.clientCount++;
     }
-    client.subscriptions[kind].add(topic);
+    client.subscriptions[kind].set(topic.id, topic);
     topic.clients.add(client);
   }
 
@@ -93,7 +99,7 @@ export class Pubsub {
   unsubscribe(client: Client, kind: TopicKind, name: Uint8Array): void {
     const topic = this.topics[kind].get(name);
     if (topic === undefined || !topic.clients.has(client)) return;
-    client.subscriptions?.[kind].delete(topic);
+    client.subscriptions?.[kind].delete(topic.id);
     this.leave(client, kind, topic);
     if (totalCount(client) === 0) this.forget(client);
   }
@@ -117,7 +123,7 @@ export class Pubsub {
     client.subscriptions = null;
     this.clientCount--;
     for (const kind of TOPIC_KINDS) {
-      for (const topic of subscriptions[kind]) this.leave(client, kind, topic);
+      for (const topic of subscriptions[kind].values()) this.leave(client, kind, topic);
     }
   }
 

@@ -1,5 +1,6 @@
 /** All function libraries of a server. */
 import type { HeapGuard } from '../../datatypes/heap.js';
+import { NameMap } from '../../protocol/bytes/name-map.js';
 import {
   functionExists,
   LIBRARY_NOT_FOUND,
@@ -22,9 +23,9 @@ export class Functions {
   private readonly openState: () => FunctionState;
   private readonly heap: HeapGuard;
   private luaState: FunctionState | null = null;
-  private byName = new Map<string, Library>();
+  private byName = new NameMap<string, Library>();
   /** By lower-case name: FCALL ignores case. */
-  private readonly functions = new Map<string, LibraryFunction>();
+  private readonly functions = new NameMap<string, LibraryFunction>();
   functionCount = 0;
   private bytes = 0;
 
@@ -139,7 +140,7 @@ export class Functions {
 
   /** Deletes all libraries and the Lua state. */
   flush(): void {
-    this.byName = new Map();
+    this.byName = new NameMap();
     this.functions.clear();
     this.functionCount = 0;
     this.bytes = 0;

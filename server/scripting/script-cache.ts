@@ -12,6 +12,7 @@ import { LRUCache } from 'lru-cache';
 import { type HeapCache, OLD_BYTES } from '../../datatypes/heap.js';
 import { ByteViews, equalWords, viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { NameMap } from '../../protocol/bytes/name-map.js';
 import { bytesOf } from '../../scripting/compiler/code-size.js';
 import type { Closure } from '../../scripting/machine/values.js';
 
@@ -90,9 +91,9 @@ export class ScriptCache implements HeapCache {
     },
   });
   /** All scripts by source code, so that EVAL need not compute a SHA-1. */
-  private readonly byBody = new Map<string, Script>();
+  private readonly byBody = new NameMap<string, Script>();
   /** Scripts found by EVALSHA, by `prefixOf` their SHA-1, so that most lookups create no string. */
-  private readonly byPrefix = new Map<number, Script>();
+  private readonly byPrefix = new NameMap<number, Script>();
   /** Scripts found by EVAL, by the length of their body: to compare it is quicker than to make and hash a string. */
   private readonly recent: (RecentScript | null)[] = new Array(RECENT_SLOTS).fill(null);
   private readonly views = new ByteViews();

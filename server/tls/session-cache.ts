@@ -3,8 +3,9 @@
  *
  * Most clients get a ticket, keep the session themselves, and need nothing of this. OpenSSL asks here for the others.
  */
+import { NameMap } from '../../protocol/bytes/name-map.js';
 export class SessionCache {
-  private readonly sessions = new Map<string, Buffer>();
+  private readonly sessions = new NameMap<string, Buffer>();
   private readonly size: number;
 
   /** @param size - How many sessions are kept; 0 for any number. */
@@ -16,11 +17,7 @@ export class SessionCache {
   keep(id: Buffer, session: Buffer): void {
     const { sessions, size } = this;
     sessions.set(id.toString('latin1'), session);
-    if (size === 0 || sessions.size <= size) return;
-    for (const oldest of sessions.keys()) {
-      sessions.delete(oldest);
-      return;
-    }
+    if (size > 0 && sessions.size > size) sessions.delete(sessions.nextToEvict() as string);
   }
 
   /** Null for a session that is not known. OpenSSL itself refuses one that is too old. */

@@ -1,8 +1,10 @@
 /** Finds the indexes that cover a key, with one lookup per distinct prefix length instead of one test per index. */
+
+import { NameMap } from '../../../protocol/bytes/name-map.js';
 import type { SearchIndex } from './search-index.js';
 
 export class PrefixTable {
-  private readonly byPrefix = new Map<string, SearchIndex[]>();
+  private readonly byPrefix = new NameMap<string, SearchIndex[]>();
   /** The number of prefixes of each length. */
   private readonly lengths = new Map<number, number>();
 

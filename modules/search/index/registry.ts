@@ -1,6 +1,7 @@
 /** The indexes and aliases of one server. Names belong to a database. */
 
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { NameMap } from '../../../protocol/bytes/name-map.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { MATCHING_RULES } from '../text/matching-rules.js';
@@ -25,9 +26,9 @@ export function indexExists(name: string, database: Database) {
 
 /** The indexes and aliases of one database. */
 class DatabaseIndexes {
-  readonly indexes = new Map<string, SearchIndex>();
+  readonly indexes = new NameMap<string, SearchIndex>();
   readonly prefixes = new PrefixTable();
-  readonly aliases = new Map<string, SearchIndex>();
+  readonly aliases = new NameMap<string, SearchIndex>();
   /** In a cluster: indexes that a flush has dropped, and that the node has yet to create again. */
   readonly flushed = new Set<string>();
 }
@@ -56,7 +57,7 @@ export class Registry {
     return [...this.catalog(database).indexes.values()];
   }
 
-  aliasesIn(database: Database): ReadonlyMap<string, SearchIndex> {
+  aliasesIn(database: Database): NameMap<string, SearchIndex> {
     return this.catalog(database).aliases;
   }
 

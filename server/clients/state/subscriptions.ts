@@ -1,4 +1,6 @@
 /** The channels and patterns that one client is subscribed to. */
+
+import type { NameMap } from '../../../protocol/bytes/name-map.js';
 import type { Client } from './client.js';
 
 export const TOPIC_KINDS = ['channel', 'pattern', 'shardChannel'] as const;
@@ -6,11 +8,13 @@ export type TopicKind = (typeof TOPIC_KINDS)[number];
 
 /** A channel or pattern that has subscribers. */
 export interface Topic {
+  /** Its key in the `Subscriptions` of each client. */
+  readonly id: number;
   readonly name: Uint8Array;
   readonly clients: Set<Client>;
 }
 
-export type Subscriptions = { readonly [kind in TopicKind]: Set<Topic> };
+export type Subscriptions = { readonly [kind in TopicKind]: NameMap<number, Topic> };
 
 /** Memory of one subscription, without the name: that is shared by all subscribers. In bytes, as measured. */
 const SUBSCRIPTION_BYTES = 50;

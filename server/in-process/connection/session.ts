@@ -26,7 +26,8 @@ export function sessionOf(client: Client, login: UrlLogin | null): Words[] | nul
   if (resp === 3) commands.push(['HELLO', 3]);
   if (db.id !== 0) commands.push(['SELECT', db.id]);
   for (const kind of TOPIC_KINDS) {
-    for (const { name } of subscriptions?.[kind] ?? []) commands.push([SUBSCRIBE[kind], name]);
+    for (const { name } of subscriptions?.[kind].values() ?? [])
+      commands.push([SUBSCRIBE[kind], name]);
   }
   if (client.isMonitor) commands.push(['MONITOR']);
   return commands;

@@ -9,11 +9,17 @@ import type { Clients } from '../../clients/clients.js';
 import type { ServerContext } from '../../context/context.js';
 import type { KeyListener } from '../../context/key-changes.js';
 
+/** A tick passes over this many keys that have not expired, and two more for each key added since the last one. */
+const KEYS_PER_TICK = 2000;
+
 export class WritableReplicaExpiry implements KeyListener {
   readonly keys = new KeyTable<TableKey>();
   private readonly context: ServerContext;
   private readonly clients: Pick<Clients, 'executing'>;
   private isOn = false;
+  /** The keys that the current pass has yet to visit. */
+  private unvisited: Iterator<TableKey, undefined> | null = null;
+  private addedCount = 0;
 
   constructor(context: ServerContext, clients: Pick<Clients, 'executing'>) {
     this.context = context;
@@ -42,6 +48,7 @@ export class WritableReplicaExpiry implements KeyListener {
     if (!expires && known !== undefined) this.keys.remove(known);
     else if (expires && known === undefined) {
       this.keys.add(new TableKey(database, Uint8Array.from(key), hash));
+      this.addedCount++;
     }
   }
 
@@ -60,8 +67,17 @@ export class WritableReplicaExpiry implements KeyListener {
 
   private expire(): void {
     const { dataset, isReplica, keyspace } = this.context;
-    if (this.keys.size === 0 || !keyspace.activeExpiry.enabled || dataset.isLoading) return;
-    for (const item of [...this.keys]) {
+    let left = KEYS_PER_TICK + 2 * this.addedCount;
+    this.addedCount = 0;
+    const isIdle = this.keys.size === 0 || !keyspace.activeExpiry.enabled || dataset.isLoading;
+    this.unvisited = isIdle ? null : (this.unvisited ?? this.keys[Symbol.iterator]());
+    if (this.unvisited === null) return;
+    while (left > 0) {
+      const item = this.unvisited.next().value;
+      if (item === undefined) {
+        this.unvisited = null;
+        break;
+      }
       const { database, hash, key } = item;
       // A primary expires all keys, these too.
       if (!isReplica) {
@@ -69,7 +85,10 @@ export class WritableReplicaExpiry implements KeyListener {
         continue;
       }
       const ref = database.keys.find(hash, key, 0, key.length);
-      if (ref !== NONE && !database.hasExpired(ref)) continue;
+      if (ref !== NONE && !database.hasExpired(ref)) {
+        left--;
+        continue;
+      }
       this.keys.remove(item);
       if (ref !== NONE) database.expire(hash, ref);
     }
