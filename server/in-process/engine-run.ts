@@ -1,3 +1,4 @@
+/** The state of an in-process server that lasts from one startup until it stops. A restart replaces it. */
 import { SocketTransport } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
 import { Checkpoint, configurationOf } from './checkpoint.js';

@@ -1,5 +1,10 @@
 /** The options and results of the methods of `ValkeyServer`. */
 
+/** Why a server has stopped: its `close` or `restart` was called, a client sent SHUTDOWN, or it could not continue. */
+export type Stopped =
+  | { readonly reason: 'close' | 'restart' | 'shutdown'; readonly error?: undefined }
+  | { readonly reason: 'error'; readonly error: Error };
+
 export interface DataOptions {
   /** The database index. Default: 0. */
   readonly db?: number;
@@ -19,11 +24,6 @@ export interface CloseOptions {
   /** With false, nothing is saved or synced, as with SHUTDOWN NOSAVE FORCE. Default: true. */
   readonly save?: boolean;
 }
-
-/** Why a server has stopped: its `close` or `restart` was called, a client sent SHUTDOWN, or it could not continue. */
-export type Stopped =
-  | { readonly reason: 'close' | 'restart' | 'shutdown'; readonly error?: undefined }
-  | { readonly reason: 'error'; readonly error: Error };
 
 export interface SyncOptions {
   /** How long to wait without progress, in real milliseconds. Default: 10,000 plus the delay before a full sync. */

@@ -27,7 +27,7 @@ export class ClusterDirectory {
   private readonly path: string;
   private readonly file: string;
   private readonly shards: number;
-  /** How many subdirectories existed before this startup. */
+  /** How many nodes it had before this startup. */
   private storedCount = 0;
   /** Their contents, if the layout had to be inferred. */
   private readonly stored: StoredNode[] = [];
@@ -39,7 +39,9 @@ export class ClusterDirectory {
     this.file = join(this.path, LAYOUT_FILE);
     this.shards = shards;
     this.layout = newLayout(shards, nodeCount);
-    while (existsSync(this.pathOf(this.storedCount))) this.storedCount++;
+    // The loss of one subdirectory must not hide the later ones.
+    const hasNode = (i: number) => existsSync(this.pathOf(i)) || existsSync(this.pathOf(i + 1));
+    while (hasNode(this.storedCount)) this.storedCount++;
   }
 
   pathOf(index: number): string {
@@ -61,6 +63,8 @@ export class ClusterDirectory {
       const reader = readerOf(stored.length);
       await reader.begin();
       stored.push(storedNode(reader.engine));
+      // Closing would append a new replication ID to the AOF, and hide which nodes are replicas.
+      reader.engine.aof.suspend();
       await reader.abandon();
     }
     const mismatch = mismatchOf(stored, shards, nodeCount);

@@ -4,8 +4,7 @@ import type { ClusterNode } from '../../../cluster/node.js';
 import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 
-/** @internal */
-export interface NodeRole {
+interface NodeRole {
   /** The position of its primary; null for a primary. */
   readonly replicaOf: number | null;
   readonly slots: readonly SlotRange[];

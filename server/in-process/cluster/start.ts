@@ -1,3 +1,4 @@
+/** Starts the servers of a test's cluster, each with its own ports and files. */
 import type { Clock } from '../../../datatypes/clock.js';
 import type { Command } from '../../../datatypes/command/command.js';
 import { type EngineOptions, type GivenConfig, givenValue } from '../engine.js';

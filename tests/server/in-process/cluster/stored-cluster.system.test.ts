@@ -136,6 +136,17 @@ t.test('a damaged layout is rejected, and a missing one is derived from the keys
   t.strictSame(await contents(), KEYS);
 });
 
+t.test('a rejected startup does not change what the next one derives', async (t) => {
+  const { contents, dir, open } = directory(t, AOF);
+  const size = { shards: 1, replicas: 1 };
+  await contents({ ...size, data: KEYS });
+  rmSync(join(dir, 'cluster-layout.json'));
+  for (let i = 0; i < 2; i++) await t.rejects(open({ shards: 2 }), { message: /has the data of/ });
+  t.strictSame(await contents(size), KEYS);
+  rmSync(join(dir, 'node-0'), { recursive: true });
+  await t.rejects(open({ shards: 2 }), { message: /has the data of/ });
+});
+
 for (const [fixture, size, wrongSizes] of [
   ['shards', { shards: 3 }, [{ shards: 2 }, { shards: 4 }, { shards: 1, replicas: 2 }]],
   ['moved', { shards: 3 }, [{ shards: 1 }, { shards: 4 }]],
