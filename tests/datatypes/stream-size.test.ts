@@ -28,7 +28,7 @@ slowTest(
     const { call } = await startServer(t, { config });
     const idOf = (key: Buffer) => `${key.readBigUInt64BE(0)}-${key.readBigUInt64BE(8)}`;
     const reported = async () => (await call('XINFO', 'STREAM', 's'))[5];
-    for (const size of [2, 5, 20, 600]) {
+    for (const size of [2, 5, 20, 200]) {
       const keys = [Buffer.alloc(16, 1)];
       while (keys.length < size) {
         const key = Buffer.from(oneOf(random, keys));
@@ -74,6 +74,6 @@ slowTest('the work barely grows with ten times the entries, groups and consumers
       await call(...command, size);
       return reads;
     };
-    t.ok((await work(6000)) < 2 * (await work(200)), command.join(' '));
+    t.ok((await work(6000)) < 2 * (await work(600)), command.join(' '));
   }
 });

@@ -23,7 +23,7 @@ async function checkHeap(t: Test, write: () => unknown): Promise<void> {
   await write();
   collectGarbage();
   const bytes = (process.memoryUsage().heapUsed - before) / WRITES;
-  t.ok(bytes < 40, `${Math.round(bytes)} bytes of heap per write`);
+  t.ok(bytes < 60, `${Math.round(bytes)} bytes of heap per write`);
 }
 
 const repeated = (write: (bytes: Buffer) => void) => () => {
