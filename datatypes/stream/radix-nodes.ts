@@ -29,9 +29,13 @@ export function radixNodesFor(index: IdIndex, id: StreamId): number {
   index.seek(id, place);
   const depth = Math.max(sharedIf(index.isAt(place)), sharedIf(index.previous(place)));
   const leaf = 1 + runBetween(depth, KEY_BYTES);
+  // Usually the two keys before it already branch at that depth.
+  const neighbor = index.readId(place, new StreamId());
+  if (sharedIf(index.previous(place)) === depth && sharedBytes(neighbor, other) === depth)
+    return leaf;
   // The first and the last key that share `depth` bytes with it tell where the nearest branches are.
   index.seek(filledFrom(id, depth, 0), place);
-  const first = index.readId(place, new StreamId());
+  const first = index.readId(place, neighbor);
   const sharedBefore = sharedIf(index.previous(place));
   index.seekBelow(filledFrom(id, depth, -1), place);
   const below = sharedBytes(first, index.readId(place, other));
