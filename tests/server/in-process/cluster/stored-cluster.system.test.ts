@@ -167,3 +167,19 @@ t.test('the directory of a single server of 0.5.0 opens', async (t) => {
   t.teardown(() => server.close());
   t.strictSame(server.dump(), KEYS);
 });
+
+t.test('Too few keys to infer the shards are kept, whichever number is given', async (t) => {
+  let accepted = 0;
+  for (const data of [{ a: '1' }, { b: '1' }, { b: '1', c: '2' }]) {
+    for (const size of [{ shards: 1 }, { shards: 2 }, { shards: 4 }, { shards: 1, replicas: 2 }]) {
+      const { contents, dir } = directory(t);
+      await contents({ data });
+      rmSync(join(dir, 'cluster-layout.json'));
+      const found = await contents(size).catch(({ code }) => code);
+      const isRejected = found === 'ERR_VALKEY_START';
+      if (!isRejected) accepted++;
+      t.strictSame(await contents(isRejected ? {} : size), data);
+    }
+  }
+  t.ok(accepted > 0);
+});
