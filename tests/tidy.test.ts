@@ -197,6 +197,7 @@ t.test('there are sources to look at', async (t) => {
 
 const ROOT_FILES = [
   ...[
+    '.gitattributes',
     '.gitignore',
     '.npmrc',
     'CHANGELOG.md',
