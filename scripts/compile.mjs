@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-const FOLDERS = [...readFolders(), 'tests'];
+export const SOURCE_FOLDERS = readFolders();
+const FOLDERS = [...SOURCE_FOLDERS, 'bench', 'tests'];
 
 /** The folders that tsconfig.json includes. */
 function readFolders() {
@@ -17,13 +18,14 @@ const filesIn = (folder, extension) =>
         .map((file) => join(folder, file))
     : [];
 
+export const sourcesIn = (folders) =>
+  folders.flatMap((folder) => filesIn(folder, '.ts')).filter((file) => !file.endsWith('.d.ts'));
+
 const outputOf = (source) => join('dist', source.replace(/\.ts$/, '.js'));
 const changedAt = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
 
 export async function compile() {
-  const sources = FOLDERS.flatMap((folder) => filesIn(folder, '.ts')).filter(
-    (file) => !file.endsWith('.d.ts'),
-  );
+  const sources = sourcesIn(FOLDERS);
   // A test whose source is gone must not run.
   const outputs = new Set(sources.map(outputOf));
   for (const output of FOLDERS.flatMap((folder) => filesIn(join('dist', folder), '.js'))) {

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { relative, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { SOURCE_FOLDERS } from './compile.mjs';
 import { ENTRIES } from './library.mjs';
 
 const moduleOf = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
@@ -17,11 +18,8 @@ export const resolve = (name, context, next) =>
   next((/\\/dist\\/tests\\/(?!package)/.test(context.parentURL) && sources.get(name)) || name, context);`;
 const register = `import { register } from 'node:module'; register(${JSON.stringify(moduleOf(hook))});`;
 
-const folders = JSON.parse(
-  readFileSync('tsconfig.json', 'utf8').replace(/^\s*\/\/.*$/gm, ''),
-).include;
 const options = [
-  ...folders.filter((folder) => folder !== 'bench').map((folder) => `--include=dist/${folder}/**`),
+  ...SOURCE_FOLDERS.map((folder) => `--include=dist/${folder}/**`),
   ...['--reporter=html', '--reporter=json-summary', '--merge-async'],
 ];
 const tests = [process.execPath, 'scripts/test.mjs', ...process.argv.slice(2)];

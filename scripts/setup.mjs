@@ -19,7 +19,7 @@ if (process.platform === 'win32') copyFileSync('scripts/exec.cmd', 'node_modules
 
 if (goal === 'program') await (await import('./program.mjs')).bundleProgram();
 else {
-  // The package needs only the declarations. The check needs the packages of the benchmarks.
+  // The package needs only the declarations.
   if (goal === 'package') run(`${TSC} -p . --noCheck`);
   else for (const project of ['.', 'console']) run(`${TSC} -p ${project}`);
   await import('./build.mjs');
