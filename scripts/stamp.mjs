@@ -26,7 +26,7 @@ export function isCurrent(folder) {
   }
 }
 
-function digestOf(files) {
+export function digestOf(files) {
   const hash = createHash('sha256');
   for (const file of files) hash.update(readFileSync(file)).update('\0');
   return hash.digest('hex');

@@ -1,5 +1,7 @@
 // Builds only the bundles that a set of test files uses, because bundling takes longer than most test files do.
-import { existsSync, readFileSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join, sep } from 'node:path';
 import { bundleLibrary } from './library.mjs';
 import { bundleConsoleOnly, bundleProgram } from './program.mjs';
@@ -32,4 +34,12 @@ export async function bundleFor(files) {
     USES_PROGRAM.test(text) ? bundleProgram() : bundleConsoleOnly(),
     USES_LIBRARY.test(text) && bundleLibrary(),
   ]);
+}
+
+/** Packs the package once for all test processes. Returns the path of the tarball, which is removed at exit. */
+export function packOnce() {
+  const directory = mkdtempSync(join(tmpdir(), 'valkey-ts-pack-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const name = execSync(`npm pack --silent --ignore-scripts --pack-destination "${directory}"`);
+  return join(directory, `${name}`.trim());
 }

@@ -2,7 +2,8 @@
 //
 //   test.mjs                 the quick tier, NAME.test.ts: the files share a few processes
 //   test.mjs --system        the system tier: NAME.system.test.ts, each in its own process, and the files that use `slowTest`
-//   test.mjs --long          the system tier, and the quick files that have seeds or sizes, with new seeds and at full size
+//   test.mjs --long          the system tier and the quick tier's randomized tests, larger and with the source tree's seed
+//   test.mjs --full          the long run with the largest sizes, and with every runner, installer and platform
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
 //   test.mjs --grep PATTERN  only the top-level tests whose names match: `text` or `/text/i`
 //
@@ -15,14 +16,17 @@ import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { compile } from './compile.mjs';
 import { installFor } from './packages.mjs';
-import { bundleFor } from './test-bundles.mjs';
+import { bundleFor, packOnce } from './test-bundles.mjs';
+import { expectedSeconds, reportDurations } from './test-durations.mjs';
+import { varies } from './test-repeats.mjs';
+import { seedOfSourceTree } from './test-seed.mjs';
 
 const USAGE =
-  'Usage: npm run test:file -- [--system] [--long] [--grep PATTERN] [FILE|DIRECTORY...]';
+  'Usage: npm run test:file -- [--system] [--long] [--full] [--grep PATTERN] [FILE|DIRECTORY...]';
 
 function readArguments() {
   const flag = { type: 'boolean' };
-  const options = { long: flag, system: flag, grep: { type: 'string' } };
+  const options = { full: flag, long: flag, system: flag, grep: { type: 'string' } };
   try {
     const { values, positionals: paths } = parseArgs({ options, allowPositionals: true });
     const missing = paths.find((path) => !existsSync(path));
@@ -34,14 +38,15 @@ function readArguments() {
   }
 }
 
-const { long: isLong, system: isSystemOnly, grep, paths } = readArguments();
+const { full: isFull, long: isLong = isFull, system: isSystemOnly, grep, paths } = readArguments();
 const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
+const omitsRepeats = isLong && !isFull && paths.length === 0;
+const treeSeed = isLong && (process.env.TREE_SEED ?? seedOfSourceTree());
 /** The time that one file may take. */
 const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
 const MAX_FAILURE_LINES = 150;
-const SLOWEST_FILES = 10;
 
 const isSystem = (file) => file.endsWith('.system.test.ts');
 const imports = (file, helper) => readFileSync(file, 'utf8').includes(`/${helper}.js'`);
@@ -49,10 +54,8 @@ const grows = (file) => imports(file, 'long-run');
 const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 
 function isSelected(file) {
-  const hasSystemTests = isSystem(file) || imports(file, 'slow');
-  if (isLong)
-    return hasSystemTests || grows(file) || imports(file, 'seeded') || imports(file, 'properties');
-  if (isSystemOnly) return hasSystemTests;
+  if (isLong) return isSystem(file) || varies(readFileSync(file, 'utf8'));
+  if (isSystemOnly) return isSystem(file) || imports(file, 'slow');
   return paths.length > 0 || !isSystem(file);
 }
 
@@ -74,7 +77,9 @@ function start(args, stdio, files = 1) {
     env: {
       ...process.env,
       TAP_TIMEOUT: `${TIMEOUT_S * files}`,
-      ...(isLong && { LONG_RUN: '1' }),
+      ...(isLong && { LONG_RUN: '1', TREE_SEED: treeSeed }),
+      ...(isFull && { FULL_RUN: '1' }),
+      ...(omitsRepeats && { OMIT_REPEATS: '1' }),
       ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),
       ...(grep && { TAP_GREP: grep }),
     },
@@ -108,7 +113,7 @@ function countsIn(lines) {
 /** Why tests were skipped, apart from those that belong to another run. */
 function skipReasonsIn(lines) {
   const reasons = lines.flatMap((line) => /^ *ok \d+.* # SKIP (.+)/.exec(line)?.[1] ?? []);
-  return new Set(reasons.filter((reason) => !/^(only in the long run|filter)/.test(reason)));
+  return new Set(reasons.filter((reason) => !/^(only in the (long|full) run|filter)/.test(reason)));
 }
 
 /** The lines from the first failure on, or the last ones. */
@@ -124,7 +129,7 @@ function failureIn(output) {
  * error fails the file that was running, and the remaining files get a new one.
  */
 async function runTogether(files, report) {
-  const loader = files.length === 1 ? [] : ['scripts/test-process.mjs'];
+  const loader = isSystem(files[0]) ? [] : ['scripts/test-process.mjs'];
   const args = [...loader, ...files.map(compiled)];
   const { child, timer, status } = start(args, ['ignore', 'pipe', 'pipe'], files.length);
   const left = [...files];
@@ -144,24 +149,33 @@ async function runTogether(files, report) {
     });
   }
   const ending = await status;
-  const isWhole = files.length === 1 || lines.includes('# end of file');
+  const isWhole = loader.length === 0 || lines.includes('# end of file');
   lines.push(`The process ended with ${ending}`);
   // tap exits with 1 after a failure in any file.
   endFile(!isWhole || (ending !== 0 && !(ending === 1 && hasFailed)));
   if (left.length > 0) await runTogether(left, report);
 }
 
-/** The files of each process, in the order of their start. Which files meet does not depend on timing. */
+/** The files of each process, slowest process first. Which files meet does not depend on timing. */
 function processesFor(files) {
-  const alone = files.filter((file) => isSystem(file) || (isLong && grows(file)));
+  const alone = files.filter((file) => isSystem(file) || (isFull && grows(file)));
   const shared = files.filter((file) => !alone.includes(file));
-  // The simulations start first, then what else grows in the long run, so that none runs alone at the end.
-  alone.sort((a, b) => b.includes('simulation') - a.includes('simulation'));
   return [
-    ...alone.filter(grows).map((file) => [file]),
+    ...alone.map((file) => [file]),
     ...Array.from({ length: JOBS }, (_, job) => shared.filter((_, i) => i % JOBS === job)),
-    ...alone.filter((file) => !grows(file)).map((file) => [file]),
-  ].filter((some) => some.length > 0);
+  ]
+    .filter((some) => some.length > 0)
+    .sort((a, b) => expectedSeconds(b) - expectedSeconds(a));
+}
+
+/** The command that runs a file again with the same seeds and sizes. */
+function commandToRepeat(file) {
+  const variables = ['SEED', 'COUNT', 'SIMULATIONS']
+    .filter((name) => name in process.env)
+    .map((name) => `${name}=${process.env[name]}`);
+  if (isLong) variables.push(`TREE_SEED=${treeSeed}`);
+  const flags = isLong ? [isFull ? '--full' : '--long'] : [];
+  return [...variables, 'npm run test:file --', ...flags, file].join(' ');
 }
 
 async function runAll(files) {
@@ -171,17 +185,19 @@ async function runAll(files) {
     const facts = `${pass} passed${skip > 0 ? `, ${skip} skipped` : ''}, ${seconds.toFixed(1)} s`;
     console.log(`${fail > 0 ? 'not ok' : 'ok'} ${results.push(result)} - ${file} (${facts})`);
     for (const reason of skipReasonsIn(lines)) console.log(`# skipped: ${reason}`);
-    if (fail > 0) for (const line of failureIn(lines)) console.log(`#   ${line}`);
+    if (fail === 0) return;
+    console.log(`#   To repeat: ${commandToRepeat(file)}`);
+    for (const line of failureIn(lines)) console.log(`#   ${line}`);
   };
   const queue = processesFor(files);
   const work = async () => {
     while (queue.length > 0) await runTogether(queue.shift(), report);
   };
   console.log(`TAP version 14\n1..${files.length}`);
+  if (isLong) console.log(`# TREE_SEED=${treeSeed}`);
   await Promise.all(Array.from({ length: JOBS }, work));
 
-  const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES);
-  for (const { file, seconds } of slowest) console.log(`# slow: ${seconds.toFixed(1)} s ${file}`);
+  reportDurations(results);
   for (const { file } of results.filter(({ fail }) => fail > 0)) console.log(`# failed: ${file}`);
   const [pass, fail, skip] = ['pass', 'fail', 'skip'].map((name) =>
     results.reduce((sum, result) => sum + result[name], 0),
@@ -193,6 +209,7 @@ async function runAll(files) {
 const files = (paths.length > 0 ? paths : ['tests']).flatMap(testsIn);
 installFor(files.some(isSystem) ? 'slow' : 'quick');
 await Promise.all([compile(), bundleFor(files)]);
+if (paths.length === 0 && !isQuickOnly) process.env.TEST_TARBALL = packOnce();
 const isOk =
   files.length === 1
     ? (await start([compiled(files[0])], 'inherit').status) === 0

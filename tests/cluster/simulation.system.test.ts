@@ -1,17 +1,16 @@
 /**
  * Clusters whose nodes stop, lose each other, and have wrong dates.
  *
- * SEED=… repeats one run; SIMULATIONS=… asks for that many, from SEED on if both are given. The usual runs are always the same.
+ * SEED=… repeats one run; SIMULATIONS=… asks for that many, from SEED on if both are given.
  */
 import t from 'tap';
 import { assignSlots } from '../../cluster/administration.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
-import { runSize } from '../helpers/long-run.js';
+import { simulationSeeds } from '../helpers/seeded.js';
 import { moveAtomically } from './atomic-move.js';
 import { TIMEOUT_MS, World } from './world.js';
 
-const { SEED, SIMULATIONS } = process.env;
-const USUAL_RUNS = runSize(40, 5000);
+const SEEDS = simulationSeeds(40, 500, 5000);
 const CHAOS_STEPS = 20;
 const MAX_STEP_MS = 8000;
 /** After this time all agree again. */
@@ -123,11 +122,7 @@ t.test('a spare replica moves to a primary that has lost its own', async (t) => 
 });
 
 t.test('whatever happens, no rule is broken, and calm brings order', async (t) => {
-  const isUsual = SIMULATIONS === undefined;
-  const first = Number(SEED ?? (isUsual ? 1 : Date.now() % 1_000_000_000));
-  t.comment(`SEED=${first}`);
-  const count = Number(SIMULATIONS ?? (SEED === undefined ? USUAL_RUNS : 1));
-  for (let seed = first; seed < first + count; seed++) {
+  for (const seed of SEEDS) {
     const world = new World(seed);
     for (let step = 0; step < CHAOS_STEPS; step++) {
       world.disturb();
@@ -139,6 +134,6 @@ t.test('whatever happens, no rule is broken, and calm brings order', async (t) =
     world.time.advance(CALM_MS);
     t.strictSame([...world.faults], [], `SEED=${seed}`);
     t.strictSame(world.disagreements, [], `all agree: SEED=${seed}`);
-    if (count === 1) for (const line of world.trace) t.comment(line);
+    if (SEEDS.length === 1) for (const line of world.trace) t.comment(line);
   }
 });

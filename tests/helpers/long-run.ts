@@ -1,13 +1,18 @@
 /**
- * The switch between the usual size of a test and its full size, in `npm run test:long`, which sets `LONG_RUN`. Besides
- * the system tier, the long run takes the quick files that import this module, seeded.ts or properties.ts.
+ * Tests have three sizes: the usual one, that of the long run (`--long`, which `.ci/run` uses), and that of the full
+ * run before a release (`--full`). A full run is also a long run.
  */
-export const IS_LONG_RUN = Boolean(process.env.LONG_RUN);
+export const IS_FULL_RUN = Boolean(process.env.FULL_RUN);
+export const IS_LONG_RUN = IS_FULL_RUN || Boolean(process.env.LONG_RUN);
 
-/** A number of seeds, rounds or keys: `short` as a rule, `long` in the long run. */
-export function runSize<T>(short: T, long: T): T {
+/** Selects a number of seeds, rounds or keys, or a list of variants, for the current run. */
+export function runSize<T>(short: T, long: T, full = long): T {
+  if (IS_FULL_RUN) return full;
   return IS_LONG_RUN ? long : short;
 }
 
 /** Options of a test that only the long run has time for: `t.test(name, LONG_RUN_ONLY, …)`. */
 export const LONG_RUN_ONLY = { skip: IS_LONG_RUN ? false : 'only in the long run' };
+
+/** Options of a test that repeats another one with a different runner, installer or platform. */
+export const FULL_RUN_ONLY = { skip: IS_FULL_RUN ? false : 'only in the full run' };

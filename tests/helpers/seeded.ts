@@ -1,4 +1,4 @@
-/** Reproducible random numbers. `npm test` has fixed seeds, the long run new ones, and `SEED=123` repeats a run. */
+/** Reproducible random numbers. The long run derives its seed from the source tree, and `SEED=123` overrides it. */
 import { Random } from '../../datatypes/random.js';
 import { runSize } from './long-run.js';
 
@@ -8,7 +8,18 @@ interface Test {
 }
 
 /** The seed of this process. */
-export const SEED = Number(process.env.SEED ?? runSize(1, Date.now() % 1_000_000_000));
+export const SEED = Number(process.env.SEED ?? process.env.TREE_SEED ?? 1);
+
+/**
+ * The seeds of a simulation: consecutive ones from `SEED`. The full run adds the fixed seeds from 1 to `full`.
+ * `SEED=123` selects that seed alone, and `COUNT` or `SIMULATIONS` sets the number of seeds.
+ */
+export function simulationSeeds(short: number, long: number, full: number): number[] {
+  const range = (first: number, length: number) => Array.from({ length }, (_, i) => first + i);
+  const count = process.env.SIMULATIONS ?? process.env.COUNT;
+  if (count !== undefined || process.env.SEED !== undefined) return range(SEED, Number(count ?? 1));
+  return [...new Set([...range(SEED, runSize(short, long)), ...range(1, runSize(0, 0, full))])];
+}
 
 /** Creates a random number generator and prints its seed. */
 export function seeded(t: Test): Random {

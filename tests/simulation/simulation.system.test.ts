@@ -4,22 +4,21 @@ import { Random } from '../../datatypes/random.js';
 import type { ArgumentSpec } from '../../protocol/spec.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { peek } from '../helpers/contents.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { simulationSeeds } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 import { REGRESSIONS } from './regressions.js';
 import { Requests, writeSpecs } from './requests.js';
 import { runTrial } from './trial.js';
 
-const FIRST_SEED = Number(process.env.SEED ?? 1);
-const SEEDS = Number(process.env.COUNT ?? (process.env.SEED === undefined ? runSize(3, 30) : 1));
+const SEEDS = simulationSeeds(3, 10, 30);
 const MAX_SEEDS_TO_FIND = 60;
 
 t.setTimeout(1_800_000);
 
-t.test(`files, replicas and the ledger agree in ${SEEDS} runs`, async (t) => {
+t.test(`files, replicas and the ledger agree in ${SEEDS.length} runs`, async (t) => {
   t.setTimeout(0);
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
-    t.equal((await runTrial(seed)).fault, null, `SEED=${seed}`);
+  for (const seed of SEEDS) t.equal((await runTrial(seed)).fault, null, `SEED=${seed}`);
 });
 
 t.test('a seed always gives the same steps', LONG_RUN_ONLY, async (t) => {

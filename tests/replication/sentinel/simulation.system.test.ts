@@ -5,14 +5,13 @@
  */
 import t from 'tap';
 import { Random } from '../../../datatypes/random.js';
-import { runSize } from '../../helpers/long-run.js';
-import { oneOf, SEED } from '../../helpers/seeded.js';
+import { oneOf, simulationSeeds } from '../../helpers/seeded.js';
 import { Network, Timeline } from './model-network.js';
 import { ModelSentinel } from './model-sentinel.js';
 import { ModelServer, SERVER_PORT } from './model-server.js';
 
 const NAME = 'mymaster';
-const RUNS = Number(process.env.SIMULATIONS ?? runSize(10, 30));
+const SEEDS = simulationSeeds(10, 30, 30);
 const CHAOS_STEPS = 30;
 const MAX_STEP_MS = 12_000;
 /** The time that is enough for all to agree again. */
@@ -138,11 +137,8 @@ t.test('a primary that stops is replaced once, and all follow the new one', asyn
 t.test(
   'whatever happens, an epoch has one leader and one address, and calm brings order',
   async (t) => {
-    t.comment(`SEED=${SEED}`);
-    const count =
-      process.env.SEED !== undefined && process.env.SIMULATIONS === undefined ? 1 : RUNS;
     let failovers = 0;
-    for (let seed = SEED; seed < SEED + count; seed++) {
+    for (const seed of SEEDS) {
       const world = new World(seed);
       // Sentinels that do not know each other yet could elect two leaders.
       world.time.advance(15_000);

@@ -5,19 +5,22 @@
  * `npm run fuzz -- replicas`. The steps of a run that fails are shortened, and printed.
  */
 import t from 'tap';
-import { runSize } from '../../../helpers/long-run.js';
+import { simulationSeeds } from '../../../helpers/seeded.js';
 import { runReplicas } from './run-many.js';
 
-const SEED = Number(process.env.SEED ?? 1);
-const COUNT = Number(process.env.COUNT ?? runSize(4, 500));
+const SEEDS = simulationSeeds(4, 50, 500);
 
 // A run takes half a second, and up to ten on a busy machine. A failing one is repeated many times.
-t.setTimeout(300_000 + COUNT * 10_000);
+t.setTimeout(300_000 + SEEDS.length * 10_000);
 
-t.test(`replicas agree after each of ${COUNT} runs, SEED=${SEED}`, async (t) => {
+t.test(`replicas agree after each of ${SEEDS.length} runs`, async (t) => {
   const faults: string[] = [];
-  await runReplicas(SEED, COUNT, (fault) => {
-    if (fault !== null) faults.push(fault);
-  });
+  await runReplicas(
+    (i) => SEEDS[i],
+    SEEDS.length,
+    (fault) => {
+      if (fault !== null) faults.push(fault);
+    },
+  );
   t.strictSame(faults, []);
 });

@@ -7,9 +7,9 @@ const STEPS = 2000;
 /** Most of a run's objects are then collected young, which takes no time. */
 const HEAP = { maxYoungGenerationSizeMb: 192 };
 
-/** Runs the seeds from `first` on. @param onEnd - Called after each seed with its fault, or null. */
+/** Runs `count` seeds. @param onEnd - Called after each seed with its fault, or null. */
 export async function runReplicas(
-  first: number,
+  seedAt: (index: number) => number,
   count: number,
   onEnd: (fault: string | null) => void,
 ): Promise<void> {
@@ -17,7 +17,7 @@ export async function runReplicas(
   const work = async () => {
     const worker = new Worker(new URL('./worker.js', import.meta.url), { resourceLimits: HEAP });
     while (started < count) {
-      worker.postMessage({ seed: first + started++, steps: STEPS });
+      worker.postMessage({ seed: seedAt(started++), steps: STEPS });
       const [fault] = await once(worker, 'message');
       onEnd(fault);
     }

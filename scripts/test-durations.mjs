@@ -1,0 +1,39 @@
+// Reports where the time of a run went, and remembers the slow files so that later runs start them first.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, sep } from 'node:path';
+
+const RECORD = 'scripts/test-durations.json';
+const MIN_RECORDED_SECONDS = 15;
+const PRINTED_ROWS = 10;
+
+const recorded = JSON.parse(readFileSync(RECORD, 'utf8'));
+const keyOf = (file) => file.replaceAll(sep, '/');
+const slowestFirst = (rows) => rows.toSorted(([, a], [, b]) => b - a);
+
+/** Estimates the duration of a process. A file without a record counts as one second. */
+export function expectedSeconds(files) {
+  return files.reduce((sum, file) => sum + (recorded[keyOf(file)] ?? 1), 0);
+}
+
+/** Prints the slowest directories and files. `UPDATE_DURATIONS=1` also replaces the record. */
+export function reportDurations(results) {
+  const files = slowestFirst(results.map(({ file, seconds }) => [keyOf(file), seconds]));
+  const total = results.reduce((sum, { seconds }) => sum + seconds, 0);
+  const directories = new Map();
+  for (const [file, seconds] of files) {
+    const name = `${dirname(file)}/*`;
+    directories.set(name, (directories.get(name) ?? 0) + seconds);
+  }
+  for (const rows of [slowestFirst([...directories]), files]) {
+    for (const [name, seconds] of rows.slice(0, PRINTED_ROWS)) {
+      console.log(
+        `# slow: ${seconds.toFixed(1)} s (${Math.round((100 * seconds) / total)} %) ${name}`,
+      );
+    }
+  }
+  if (!process.env.UPDATE_DURATIONS) return;
+  const slow = files
+    .filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS)
+    .map(([file, seconds]) => [file, Math.round(seconds)]);
+  writeFileSync(RECORD, `${JSON.stringify(Object.fromEntries(slow), null, 2)}\n`);
+}
