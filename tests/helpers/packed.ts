@@ -1,6 +1,6 @@
 /** Projects that have the package as `npm pack` makes it. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
@@ -58,11 +58,22 @@ export function emptyProject(t: Test): string {
   return folder;
 }
 
-/** Packs what is built. @returns The path of the tarball. */
+/** Packs what is built, unless the runner has done so. @returns The path of the tarball. */
 export function pack(t: Test): string {
+  if (process.env.TEST_TARBALL) return process.env.TEST_TARBALL;
   const folder = temporaryFolder(t);
   const options = ['--silent', '--ignore-scripts', '--pack-destination', folder];
   return join(folder, run(ROOT, 'npm', 'pack', ...options).trim());
+}
+
+/** A project with the package, and with the locked dependencies of a directory in tests/packages. */
+export function lockedProject(t: Test, name: string, tarball: string): string {
+  const folder = emptyProject(t);
+  for (const file of ['package.json', 'package-lock.json']) {
+    cpSync(join(ROOT, 'tests/packages', name, file), join(folder, file));
+  }
+  run(folder, 'npm', 'install', '--include=dev', '--no-audit', '--loglevel=error', tarball);
+  return folder;
 }
 
 /**

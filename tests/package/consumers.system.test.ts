@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { LONG_RUN_ONLY } from '../helpers/long-run.js';
-import { emptyProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
+import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 
 const EXAMPLES = join(ROOT, 'docs/examples');
@@ -118,36 +118,25 @@ t.test('a failed test of node:test leaves a report', async (t) => {
  * The oldest vitest for each pool. Before 3.1 the vm pools keep no reference to a CommonJS module that they have linked,
  * and Node crashes if V8 collects it before it is evaluated, whichever package it belongs to.
  */
-const OLDEST_VITEST = { '1.6.0': ['forks', 'threads'], '3.1.0': ['vmForks', 'vmThreads'] };
+const OLDEST_VITEST = { 'vitest-1': ['forks', 'threads'], 'vitest-3': ['vmForks', 'vmThreads'] };
 
-for (const [version, pools] of Object.entries(OLDEST_VITEST)) {
-  t.test(`the package works with ioredis 5.0.0 and vitest ${version}`, { skip }, async (t) => {
-    const path = emptyProject(t);
-    run(path, 'npm', 'install', '--silent', tarball, 'ioredis@5.0.0', `vitest@${version}`);
+for (const [name, pools] of Object.entries(OLDEST_VITEST)) {
+  t.test(`the package works with ioredis 5.0.0 and ${name}`, { skip }, async (t) => {
+    const path = lockedProject(t, name, tarball);
     const project = join(path, 'pools');
     cpSync(join(CONSUMERS, 'vitest-pools'), project, { recursive: true });
-    for (const pool of pools) {
+    for (const pool of IS_FULL_RUN ? pools : pools.slice(0, 1)) {
       t.match(run(project, 'npm', 'run', 'vitest', '--', `--pool=${pool}`), /2 passed/, pool);
     }
   });
 }
 
 t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, async (t) => {
-  const path = emptyProject(t);
-  run(
-    path,
-    'npm',
-    'install',
-    '--silent',
-    tarball,
-    'ioredis',
-    'iovalkey',
-    'bullmq',
-    'redis',
-    'jest@29',
-    'jest-environment-jsdom@29',
-  );
-  for (const project of readdirSync(CONSUMERS).filter((name) => /^(jest-|one-engine)/.test(name))) {
+  const path = lockedProject(t, 'jest-29', tarball);
+  const projects = IS_FULL_RUN
+    ? readdirSync(CONSUMERS).filter((name) => name.startsWith('jest-'))
+    : [];
+  for (const project of ['one-engine', ...projects]) {
     await t.test(project, async () => {
       cpSync(join(CONSUMERS, project), join(path, project), { recursive: true });
       run(
@@ -159,20 +148,14 @@ t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, a
       );
     });
   }
-  await t.test('lifecycle', async () => {
+  await t.test('lifecycle', { ...FULL_RUN_ONLY }, async () => {
     cpSync(join(CONSUMERS, 'lifecycle'), join(path, 'lifecycle'), { recursive: true });
     run(join(path, 'lifecycle'), 'node', 'run.js', 'jest');
   });
 });
 
-t.test('the package works with the latest runners and clients', { skip }, async (t) => {
-  const path = emptyProject(t);
-  const tools = ['publint', '@arethetypeswrong/cli', 'typescript@5', '@types/node@20'];
-  const environments = ['jsdom', 'jest-environment-jsdom', 'happy-dom'];
-  const runners = ['vitest', 'jest', 'mocha', 'ava@6', 'tap', 'sinon', ...environments];
-  const clients = ['ioredis', 'iovalkey', 'redis', 'bullmq', '@upstash/redis'];
-  const packages = [tarball, ...clients, ...runners, ...tools];
-  run(path, 'npm', 'install', '--silent', ...packages);
+t.test('the package works with current runners and clients', { skip }, async (t) => {
+  const path = lockedProject(t, 'runners', tarball);
 
   await t.test('publint and attw find no errors', async (t) => {
     t.match(run(path, 'npx', 'publint', 'node_modules/valkey-ts'), /All good!/);

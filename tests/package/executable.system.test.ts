@@ -15,6 +15,7 @@ import t from 'tap';
 import { noOpenssl, openssl } from '../helpers/certificates.js';
 import { closing } from '../helpers/closing.js';
 import { get } from '../helpers/http.js';
+import { IS_FULL_RUN } from '../helpers/long-run.js';
 import { ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { killAtTeardown, temporaryFolder } from '../helpers/program.js';
@@ -22,7 +23,7 @@ import { connectSecure } from '../helpers/tls-server.js';
 import { until } from '../helpers/until.js';
 import { connect } from '../helpers/wire.js';
 
-/** The tests of the program that run again with the executable. */
+/** The tests of the program that run again with the executable. Only the full run has more than the first. */
 const PROGRAM_TESTS = [
   'server/program/main',
   'server/program/exec',
@@ -140,7 +141,7 @@ t.test('It serves TLS, also with I/O threads', { skip: skip || noOpenssl }, asyn
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
 });
 
-for (const name of PROGRAM_TESTS) {
+for (const name of IS_FULL_RUN ? PROGRAM_TESTS : PROGRAM_TESTS.slice(0, 1)) {
   t.test(`The tests of ${name} pass with it`, { skip }, async (t) => {
     const variables = ['TAP_TIMEOUT=600', `VALKEY_TS_EXECUTABLE=${executable}`];
     const output = run(

@@ -6,12 +6,17 @@ import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { read } from '../docs/pages.js';
 import { get } from '../helpers/http.js';
-import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { emptyProject, offline, pack, ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { untilReply } from '../helpers/until.js';
 
 const skip = LONG_RUN_ONLY.skip || offline();
+/** The package managers bundle their dependencies, and ioredis pins its own, so these need no lock file. */
+const IOREDIS = 'ioredis@6.2.0';
+const NPM = 'npm@12.2.3';
+const PNPM = 'pnpm@10.34.10';
+const YARN = '@yarnpkg/cli-dist@4.19.0';
 const VERSION = /^Valkey server v=/;
 /** Lua is a file of its own, and the drop-in needs its peer. */
 const SMOKE = `
@@ -49,6 +54,8 @@ function commitAll(folder: string): void {
 }
 
 const noGit = !existsSync(join(ROOT, '.git')) && 'this is no git repository';
+/** Each install from git builds the package again, so the long run has only the README's. */
+const skipGitVariant = FULL_RUN_ONLY.skip || skip || noGit;
 
 t.test(
   'npm pack in a fresh clone, then npm install and npx',
@@ -67,7 +74,7 @@ t.test(
     );
     t.equal(run(clone, 'git', 'status', '--porcelain', '--untracked-files=no'), '');
     t.notMatch(
-      run(project, 'sh', '-c', 'npm install --save-dev "$0" ioredis 2>&1', tarball),
+      run(project, 'sh', '-c', 'npm install --save-dev "$0" "$1" 2>&1', tarball, IOREDIS),
       /warn/,
     );
     checkLibrary(t, project, process.execPath);
@@ -108,14 +115,14 @@ function installAs(page: string, project: string, clone: string, bin: readonly s
 t.test("the README's install from git", { skip: skip || noGit }, async (t) => {
   const project = emptyProject(t);
   installAs('README.md', project, freshClone(t), []);
-  run(project, 'npm', 'install', 'ioredis');
+  run(project, 'npm', 'install', IOREDIS);
   checkLibrary(t, project, process.execPath);
   t.matchStrict(run(project, 'npx', 'valkey-ts', '--version'), VERSION);
 });
 
 t.test(
   'the documented installs with npm 12',
-  { skip: skip || noGit || noNewestNode },
+  { skip: skipGitVariant || noNewestNode },
   async (t) => {
     const [clone, project, global, tools] = [
       freshClone(t),
@@ -123,31 +130,31 @@ t.test(
       emptyProject(t),
       emptyProject(t),
     ];
-    run(tools, 'npm', 'install', 'npm@12');
+    run(tools, 'npm', 'install', NPM);
     const bin = [join(tools, 'node_modules/.bin'), dirname(newestNode)];
     const npm = (cwd: string, ...args: string[]) =>
       run(cwd, 'env', `PATH=${bin.join(':')}:${process.env.PATH}`, 'npm', ...args);
     t.match(npm(project, '--version'), /^12\./);
     installAs('README.md', project, clone, bin);
-    npm(project, 'install', 'ioredis');
+    npm(project, 'install', IOREDIS);
     // The next developer, or CI, gets the package from the lock file.
     npm(project, 'ci');
     checkLibrary(t, project, newestNode);
     installAs('docs/running.md', global, clone, bin);
     t.matchStrict(run(global, join(global, 'global/bin/valkey-ts'), '--version'), VERSION);
-    npm(global, 'install', '--save-dev', pack(t), 'ioredis');
+    npm(global, 'install', '--save-dev', pack(t), IOREDIS);
     checkLibrary(t, global, newestNode);
   },
 );
 
 t.test(
   'pnpm from git, with the setting that its error gives',
-  { skip: skip || noGit },
+  { skip: skipGitVariant },
   async (t) => {
     const [project, tools] = [emptyProject(t), emptyProject(t)];
-    run(tools, 'npm', 'install', 'pnpm@10');
+    run(tools, 'npm', 'install', PNPM);
     const pnpm = join(tools, 'node_modules/.bin/pnpm');
-    const args = ['add', '--save-dev', `git+file://${freshClone(t)}`, 'ioredis'];
+    const args = ['add', '--save-dev', `git+file://${freshClone(t)}`, IOREDIS];
     const { stdout } = spawnSync(pnpm, args, { cwd: project, env: USER_ENV, encoding: 'utf8' });
     const [setting] = /^onlyBuiltDependencies:\n.*valkey-ts@.*/m.exec(stdout) ?? [stdout];
     writeFileSync(join(project, 'pnpm-workspace.yaml'), setting);
@@ -157,19 +164,23 @@ t.test(
 );
 
 const noBun = spawnSync('bun', ['--version']).status !== 0 && 'there is no Bun';
-t.test('Bun from git, once the package is trusted', { skip: skip || noGit || noBun }, async (t) => {
-  const project = emptyProject(t);
-  run(project, 'bun', 'add', '--dev', `git+file://${freshClone(t)}`, 'ioredis');
-  t.equal(existsSync(join(project, 'node_modules/valkey-ts/dist')), false);
-  run(project, 'bun', 'pm', 'trust', 'valkey-ts');
-  run(project, 'bun', 'install');
-  t.matchStrict(run(project, 'npx', '--no', '--', 'valkey-ts', '--version'), VERSION);
-  checkLibrary(t, project, process.execPath);
-});
+t.test(
+  'Bun from git, once the package is trusted',
+  { skip: skipGitVariant || noBun },
+  async (t) => {
+    const project = emptyProject(t);
+    run(project, 'bun', 'add', '--dev', `git+file://${freshClone(t)}`, IOREDIS);
+    t.equal(existsSync(join(project, 'node_modules/valkey-ts/dist')), false);
+    run(project, 'bun', 'pm', 'trust', 'valkey-ts');
+    run(project, 'bun', 'install');
+    t.matchStrict(run(project, 'npx', '--no', '--', 'valkey-ts', '--version'), VERSION);
+    checkLibrary(t, project, process.execPath);
+  },
+);
 
 t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
   const [tarball, tools] = [pack(t), emptyProject(t)];
-  run(tools, 'npm', 'install', 'pnpm@10', '@yarnpkg/cli-dist@4');
+  run(tools, 'npm', 'install', PNPM, YARN);
   const registry = run(tools, 'npm', 'config', 'get', 'registry').trim();
   for (const name of ['pnpm', 'yarn']) {
     const [tool, project] = [join(tools, 'node_modules/.bin', name), emptyProject(t)];
@@ -181,7 +192,7 @@ t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
       globalFolder: join(tools, 'yarn'),
     };
     writeFileSync(join(project, '.yarnrc.yml'), JSON.stringify(settings));
-    run(project, tool, 'add', `valkey-ts@file:${tarball}`, 'ioredis');
+    run(project, tool, 'add', `valkey-ts@file:${tarball}`, IOREDIS);
     t.equal(existsSync(join(project, '.pnp.cjs')), name === 'yarn');
     checkLibrary(t, project, tool, ...(name === 'yarn' ? ['node'] : ['exec', 'node']));
     t.matchStrict(run(project, tool, 'valkey-ts', '--version'), VERSION);

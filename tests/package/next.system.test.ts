@@ -4,8 +4,8 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { get } from '../helpers/http.js';
-import { LONG_RUN_ONLY } from '../helpers/long-run.js';
-import { emptyProject, offline, pack, run, USER_ENV } from '../helpers/packed.js';
+import { IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { emptyProject, lockedProject, offline, pack, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { killAtTeardown } from '../helpers/program.js';
 import { untilReply } from '../helpers/until.js';
@@ -25,12 +25,11 @@ t.test(
   'the standalone output has every file that the server needs',
   { skip: LONG_RUN_ONLY.skip || offline() },
   async (t) => {
-    const project = emptyProject(t);
-    run(project, 'npm', 'install', '--silent', pack(t), 'next@16', 'react@19', 'react-dom@19');
+    const project = lockedProject(t, 'next', pack(t));
     mkdirSync(join(project, 'app'));
     writeFileSync(join(project, 'next.config.mjs'), CONFIG);
     writeFileSync(join(project, 'app/route.js'), ROUTE);
-    for (const bundler of ['--turbopack', '--webpack']) {
+    for (const bundler of IS_FULL_RUN ? ['--turbopack', '--webpack'] : ['--turbopack']) {
       await t.test(bundler, async (t) => {
         run(project, 'env', 'NEXT_TELEMETRY_DISABLED=1', 'npx', 'next', 'build', bundler);
         // Inside the project, Node would find the complete package in a parent directory.
