@@ -1,5 +1,6 @@
 /** Which commands of the modules and of `emulate redis` cost more when their data is ten times as large? */
 import { connect, type WireConnection } from '../tests/helpers/wire.js';
+import { growthClients } from './growth-clients.js';
 import { SCENARIOS, type Scenario } from './growth-scenarios.js';
 import type { BenchOptions } from './options.js';
 import { contestants, MeasuredServer } from './servers.js';
@@ -97,4 +98,5 @@ export async function growthCommands({ rounds }: BenchOptions): Promise<void> {
       await server.stop();
     }
   }
+  await growthClients();
 }

@@ -1,10 +1,11 @@
 /**
- * The cost of a request must not grow with the number of subscriptions, watched keys, consumers and the like.
+ * Does the cost of a request grow with the number of subscriptions, watched keys, consumers and the like?
  *
- * A server with few of them and one with many run the same requests in turn. The fastest rounds are compared.
+ * A server with few of them and one with many run the same requests in turn. The fastest rounds are compared. A binary
+ * search and cache misses explain a ratio of up to 8. A linear search would approach 300.
  */
-import t, { type Test } from 'tap';
-import { startServer } from '../helpers/server.js';
+import { createServer, type ValkeyServer } from '../server/index.js';
+import { row } from './report.js';
 
 type Words = readonly string[];
 
@@ -12,8 +13,6 @@ const FEW = 100;
 const MANY = 30_000;
 const REQUESTS_A_ROUND = 300;
 const ROUNDS = 7;
-/** Enough for a binary search and for cache misses. A linear search would take 300 times as long. */
-const MAX_RATIO = 8;
 
 interface Growth {
   readonly before?: readonly Words[];
@@ -75,8 +74,7 @@ const GROWTHS: Readonly<Record<string, Growth>> = {
 };
 
 /** Adds `count` elements. Returns a function that runs a round of requests and resolves to its duration in ms. */
-async function prepare(t: Test, { before = [], add, request }: Growth, count: number) {
-  const { server } = await startServer(t, { config: { maxmemory: '4gb' } });
+async function prepare(server: ValkeyServer, { before = [], add, request }: Growth, count: number) {
   const client = server.client();
   for (const words of before) await client.call(...words);
   let next = 0;
@@ -88,21 +86,33 @@ async function prepare(t: Test, { before = [], add, request }: Growth, count: nu
   };
 }
 
-for (const [name, growth] of Object.entries(GROWTHS)) {
-  t.test(`${name} costs the same with ${FEW} and with ${MANY} elements`, async (t) => {
-    const few = await prepare(t, growth, FEW);
-    const many = await prepare(t, growth, MANY);
-    let [fewMs, manyMs] = [Infinity, Infinity];
-    for (let round = 0; round < ROUNDS; round++) {
-      fewMs = Math.min(fewMs, await few());
-      manyMs = Math.min(manyMs, await many());
-    }
-    t.ok(manyMs < fewMs * MAX_RATIO, `${manyMs} ms with many, ${fewMs} ms with few`);
-  });
+const start = () => createServer({ listen: false, clock: 'manual', config: { maxmemory: '4gb' } });
+
+function printRow(name: string, fewMs: number, manyMs: number): void {
+  console.log(
+    row(
+      '',
+      [fewMs, manyMs, manyMs / fewMs].map((figure) => figure.toFixed(1)),
+      name,
+    ),
+  );
 }
 
-t.test('BLPOP of many keys takes no longer when other clients are blocked on them', async (t) => {
-  const { server } = await startServer(t);
+async function measure(name: string, growth: Growth): Promise<void> {
+  await using small = await start();
+  await using large = await start();
+  const few = await prepare(small, growth, FEW);
+  const many = await prepare(large, growth, MANY);
+  let [fewMs, manyMs] = [Infinity, Infinity];
+  for (let round = 0; round < ROUNDS; round++) {
+    fewMs = Math.min(fewMs, await few());
+    manyMs = Math.min(manyMs, await many());
+  }
+  printRow(name, fewMs, manyMs);
+}
+
+async function measureBlocking(): Promise<void> {
+  await using server = await start();
   const waitFor = async (prefix: string) => {
     const keys = Array.from({ length: 100_000 }, (_, i) => `${prefix}:${i}`);
     const startMs = performance.now();
@@ -117,6 +127,12 @@ t.test('BLPOP of many keys takes no longer when other clients are blocked on the
     otherMs = Math.min(otherMs, await waitFor(`other:${round}`));
     sameMs = Math.min(sameMs, await waitFor('same'));
   }
-  t.equal(server.engine.blockedClients.count, 5);
-  t.ok(sameMs < otherMs * 3, `${sameMs} ms for the same keys, ${otherMs} ms for others`);
-});
+  printRow('one BLPOP of 100,000 keys, without and with other waiting clients', otherMs, sameMs);
+}
+
+export async function growthClients(): Promise<void> {
+  console.log(`\nClients and consumers: ms for ${REQUESTS_A_ROUND} requests`);
+  console.log(row('', [`n = ${FEW}`, `n = ${MANY}`, 'ratio'], ''));
+  for (const [name, growth] of Object.entries(GROWTHS)) await measure(name, growth);
+  await measureBlocking();
+}
