@@ -41,7 +41,7 @@ const RUNNERS: Readonly<Record<string, Runner>> = {
   lifecycles: runLifeCycles,
   requests: runRequests,
   large: runLarge,
-  replicas: runReplicas,
+  replicas: (first, count, onEnd) => runReplicas((i) => first + i, count, onEnd),
   crashes: runCrashes,
 };
 
