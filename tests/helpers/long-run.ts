@@ -14,5 +14,5 @@ export function runSize<T>(short: T, long: T, full = long): T {
 /** Options of a test that only the long run has time for: `t.test(name, LONG_RUN_ONLY, …)`. */
 export const LONG_RUN_ONLY = { skip: IS_LONG_RUN ? false : 'only in the long run' };
 
-/** Options of a test that repeats another one with a different runner, installer or platform. */
+/** Options of a test that runs only before a release, such as a variant for another runner or installer. */
 export const FULL_RUN_ONLY = { skip: IS_FULL_RUN ? false : 'only in the full run' };

@@ -3,13 +3,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Decoder, type Push, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { closing } from './closing.js';
 import { endWithParent } from './end-with-parent.js';
 import { freePort } from './ports.js';
 import { programCommand, temporaryFolder } from './program.js';
 import { findReference } from './reference.js';
+import { until } from './until.js';
 import { connect, type WireConnection } from './wire.js';
 
 /** The methods of a tap test that are used here. */
@@ -62,7 +62,7 @@ export async function startSentinel(
     return ended;
   };
   t.teardown(stop);
-  await eventually(() => output.includes('Sentinel ID is') || child.exitCode !== null);
+  await until(() => output.includes('Sentinel ID is') || child.exitCode !== null);
   if (child.exitCode !== null) throw new Error(`The Sentinel ended:\n${output}`);
   const wire = closing(t, await connect(port));
   return {
@@ -83,13 +83,4 @@ function decode(reply: Buffer): ReplyValue | Push | undefined {
   const decoder = new Decoder();
   decoder.add(reply);
   return decoder.next();
-}
-
-/** Resolves once `isTrue` says so. @throws {Error} After 20 s. */
-export async function eventually(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < 400; tries++) {
-    if (await isTrue()) return;
-    await sleep(50);
-  }
-  throw new Error(`It did not happen within 20 s: ${isTrue}`);
 }

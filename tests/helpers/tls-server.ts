@@ -11,6 +11,7 @@ import { useIoThreads } from '../../server/program/io-threads.js';
 import { Server } from '../../server/server.js';
 import { Authority, identityOf } from './certificates.js';
 import { freePort } from './ports.js';
+import { until } from './until.js';
 import { connect, WireConnection } from './wire.js';
 
 export interface TlsServer {
@@ -69,7 +70,7 @@ export async function startTlsServer(
     tlsPort,
     logged,
     plain,
-    logs: (text) => untilLogged(logged, text),
+    logs: (text) => until(() => logged.some((line) => line.includes(text)), `the log line ${text}`),
     connect: async (options) => {
       const one = await connectSecure(tlsPort, { ...identityOf(authority, client), ...options });
       connections.push(one);
@@ -79,8 +80,7 @@ export async function startTlsServer(
   };
 }
 
-/** A free port can be taken before the server has it: then others are tried. */
-async function listening(logged: string[], settings: Readonly<Record<string, string>>, tries = 5) {
+async function listening(logged: string[], settings: Readonly<Record<string, string>>) {
   const [port, tlsPort] = [await freePort(), await freePort()];
   const ports = { port: `${port}`, 'tls-port': `${tlsPort}` };
   const server = makeServer(logged, { ...ports, ...settings });
@@ -91,9 +91,7 @@ async function listening(logged: string[], settings: Readonly<Record<string, str
     return { server, port, tlsPort };
   } catch (error) {
     await server.close();
-    const wasTaken = logged.some((line) => line.includes('already in use'));
-    if (!wasTaken || tries === 1) throw error;
-    return listening(logged, settings, tries - 1);
+    throw error;
   }
 }
 
@@ -109,17 +107,6 @@ export function makeServer(logged: string[], settings: Readonly<Record<string, s
     commands: new CommandTable(COMMANDS),
     seed: 1,
   });
-}
-
-const LOOKS = 2000;
-const LOOK_AGAIN_MS = 5;
-
-async function untilLogged(logged: readonly string[], text: string): Promise<void> {
-  for (let look = 0; look < LOOKS; look++) {
-    if (logged.some((line) => line.includes(text))) return;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
-  }
-  throw new Error(`This was never logged: ${text}\n${logged.join('\n')}`);
 }
 
 /** Connects with TLS. Rejects when the handshake fails. */

@@ -148,7 +148,7 @@ t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, a
       );
     });
   }
-  await t.test('lifecycle', { ...FULL_RUN_ONLY }, async () => {
+  await t.test('lifecycle', FULL_RUN_ONLY, async () => {
     cpSync(join(CONSUMERS, 'lifecycle'), join(path, 'lifecycle'), { recursive: true });
     run(join(path, 'lifecycle'), 'node', 'run.js', 'jest');
   });

@@ -116,7 +116,7 @@ t.test('The library works with built-in classes of another realm, as with jsdom'
       await server.close();
     });
   `;
-  const options = { encoding: 'utf8', cwd: ROOT, timeout: 20_000 } as const;
+  const options = { encoding: 'utf8', cwd: ROOT, timeout: HANGS_AFTER_MS } as const;
   t.strictSame(JSON.parse(execFileSync(process.execPath, ['-e', script], options)), [
     [['message', 'news', 'hello']],
     { bytes: 'd', set: {}, text: 'abc' },

@@ -41,10 +41,10 @@ t.test('ioredis becomes ready, and sets its name and version', async (t) => {
 t.test('ioredis sets and gets binary values, with options', async (t) => {
   const server = await start(t);
   const client = await startIoredis(t, server.port);
-  t.equal(await client.set('k', ODD_BYTES, 'PX', 100_000, 'NX'), 'OK');
+  t.equal(await client.set('k', ODD_BYTES, 'PX', 100_000_000, 'NX'), 'OK');
   t.equal(await client.set('k', 'other', 'NX'), null);
   t.strictSame(await client.getBuffer('k'), ODD_BYTES);
-  t.ok((await client.pttl('k')) > 90_000);
+  t.ok((await client.pttl('k')) > 90_000_000);
   t.equal(await client.incrby('n', 41), 41);
   t.equal(await client.incrbyfloat('n', 0.5), '41.5');
   t.strictSame(await client.mget('n', 'none'), ['41.5', null]);

@@ -2,7 +2,6 @@
 
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { assignSlots } from '../../../cluster/administration.js';
 import { NodeFlag } from '../../../cluster/packet.js';
@@ -69,7 +68,15 @@ t.test('Our vote elects a Valkey replica, and Valkey nodes read our nodes.conf',
   await ask(one, 'SET foo bar');
   await ask(two, 'PUBLISH news hello');
   await until(() => ours.delivered.includes('hello'), 'the message came');
-  await sleep(2000);
+  await ask(one, 'WAIT 1 0');
+  // A node votes only for a known replica whose view of the epochs is current.
+  await until(async () => {
+    const primaries = [...state.nodes].filter((node) => node.isPrimary);
+    if (new Set(primaries.map((node) => node.configEpoch)).size < 3) return false;
+    const lines = primaries.map((node) => `${node.id} .* ${node.configEpoch} connected`);
+    const views = await Promise.all([two, replica].map((real) => ask(real, 'CLUSTER NODES')));
+    return views.every((view) => [`slave ${id}`, ...lines].every((line) => view.match(line)));
+  }, 'the voters and the replica agree');
 
   one.process.kill('SIGKILL');
   await until(

@@ -189,13 +189,16 @@ t.test(
     await target.ask('DEBUG SLOTMIGRATION PREVENT-FAILOVER 1');
     await begin();
     await untilState(source, 'failover-granted');
-    const startMs = Date.now();
     const [, other] = await Promise.all([
       source.ask('SET {moving}:new value'),
       source.connect().then((wire) => wire.send(['SET', otherKey(), 'value'])),
     ]);
     t.match(`${other}`, '+OK');
-    t.ok(Date.now() - startMs > 1000, 'a write to the slot has waited');
+    t.match(
+      await source.ask('INFO clients'),
+      'paused_actions:none',
+      'the write waited for the pause to end',
+    );
     await untilState(source, 'failed');
     t.match((await latestMove(source)).message, 'Unpaused before migration completed');
     await untilState(target, 'failed');

@@ -12,6 +12,7 @@ import type { Random } from '../../../datatypes/random.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
+import { untilReply } from '../../helpers/until.js';
 import { connect, encodeRequest } from '../../helpers/wire.js';
 
 const COUNT = Number(process.env.COUNT ?? 400);
@@ -104,13 +105,7 @@ t.test('with I/O threads nothing is lost, doubled or mixed up', async (t) => {
   await Promise.all(Array.from({ length: AT_A_TIME }, take));
   t.strictSame(faults, []);
   const wire = await connect(port);
-  let left = '';
-  for (let tries = 0; tries < 100; tries++) {
-    left = (await wire.send(['CLIENT', 'LIST'])).toString('latin1');
-    if (left.split('\n').length === 4) break;
-    await setTimeout(20);
-  }
-  t.equal(left.split('\n').length, 4, left);
+  await untilReply(() => wire.send(['CLIENT', 'LIST']), /^\$\d+\r\nid=.*\n\r\n$/);
   t.match(
     (await wire.send(['INFO', 'stats'])).toString('latin1'),
     /io_threaded_reads_processed:\d{3}/,

@@ -6,7 +6,7 @@ import t from 'tap';
 import { createServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
 import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helpers/frames.js';
-import { runSize } from '../../helpers/long-run.js';
+import { FULL_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startServing } from '../../helpers/program.js';
 import { findReference, needReference } from '../../helpers/reference.js';
@@ -77,7 +77,8 @@ t.test('random streams of valid and damaged requests get the same replies', asyn
  * Starts a proxy to our server that replies to COMMAND DOCS like Valkey. The fuzzer builds its requests from
  * that reply, and crashes when a command that it expects is missing.
  */
-async function withMenuOf(t: Tap, realPort: number, port: number): Promise<number> {
+async function withMenuOf(t: Tap, realPort: number, port: number) {
+  const proxy = { port: await freePort(), forwardedBytes: 0 };
   const real = await connect(realPort);
   const menu = await real.send(['COMMAND', 'DOCS']);
   real.close();
@@ -91,13 +92,15 @@ async function withMenuOf(t: Tap, realPort: number, port: number): Promise<numbe
     behind.pipe(socket, { end: false });
     socket.on('data', (bytes: Buffer) => {
       if (bytes.includes('COMMAND\r\n$4\r\nDOCS\r\n')) socket.write(menu);
-      else behind.write(bytes);
+      else {
+        proxy.forwardedBytes += bytes.length;
+        behind.write(bytes);
+      }
     });
   });
-  const frontPort = await freePort();
-  await new Promise<void>((resolve) => front.listen(frontPort, '127.0.0.1', resolve));
+  await new Promise<void>((resolve) => front.listen(proxy.port, '127.0.0.1', resolve));
   t.teardown(() => front.close());
-  return frontPort;
+  return proxy;
 }
 
 type Tap = Parameters<typeof needReference>[0];
@@ -118,24 +121,19 @@ function fuzz(port: number, options: readonly string[]): Promise<string> {
   });
 }
 
+// This fuzzer seeds itself from the clock and ignores --seed, so a run cannot be repeated.
 for (const modes of [[], ['--fuzz-mode', 'malformed-commands,config-commands']]) {
   t.test(
     `valkey-benchmark --fuzz ${modes.join(' ')} finds no malformed reply and no crash`,
+    FULL_RUN_ONLY,
     async (t) => {
       const reference = await needReference(t);
       if (reference === null) return;
       const { port, program } = await startServing(t);
       // Its exit code is ignored: sometimes the fuzzer crashes or disconnects its clients with Valkey too.
-      // A crash loses its output, so it then runs again, against the same server.
-      let log = '';
-      for (let runs = 0; runs < 5 && !log.includes('Running fuzzer'); runs++) {
-        log += await fuzz(await withMenuOf(t, reference.port, port), [
-          '-n',
-          runSize('2000', '20000'),
-          ...modes,
-        ]);
-      }
-      t.match(log, 'Running fuzzer with 8 clients');
+      const proxy = await withMenuOf(t, reference.port, port);
+      const log = await fuzz(proxy.port, ['-n', '20000', ...modes]);
+      t.ok(proxy.forwardedBytes > 1000, `the fuzzer sent ${proxy.forwardedBytes} bytes`);
       t.notMatch(log, /Malformed replies: [1-9]/);
       const wire = await connect(port);
       t.equal(`${await wire.send(['ECHO', 'there'])}`, '$5\r\nthere\r\n');

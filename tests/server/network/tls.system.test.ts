@@ -10,6 +10,7 @@ import { Acceptor } from '../../../server/tls/acceptor.js';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
 import { freePort } from '../../helpers/ports.js';
 import { connectSecure, startTlsServer, type TlsServer } from '../../helpers/tls-server.js';
+import { untilReply } from '../../helpers/until.js';
 import { CONNECTION_LOST, closingOf, connect } from '../../helpers/wire.js';
 
 const skip = noOpenssl;
@@ -102,15 +103,11 @@ t.test('maxclients counts handshakes, and refuses before one begins', { skip }, 
 
 /** Tries until there is room. */
 async function untilConnected(t: Test, open: TlsServer['connect']): Promise<void> {
-  for (let tries = 0; tries < 100; tries++) {
-    try {
-      t.equal(`${await (await open()).send(['PING'])}`, '+PONG\r\n');
-      return;
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  }
-  t.fail('there was never room');
+  const ping = () =>
+    open()
+      .then((wire) => wire.send(['PING']))
+      .catch(String);
+  await t.resolves(untilReply(ping, /^\+PONG/));
 }
 
 const CLIENT_HELLO_BEGINS = Buffer.from('16030102000100', 'hex');
@@ -215,11 +212,9 @@ t.test(
 
 t.test('TLS on the port for others disturbs nobody', { skip }, async (t) => {
   const { authority, port, plain } = await startTlsServer(t);
-  // The server takes the handshake for a command, and waits for the end of the line if there is none in it.
+  // The server takes the handshake for an inline request. Its supported_groups extension has the code of a newline.
   const refused = t.rejects(connectSecure(port, { ca: authority.trusted }), /wrong version number/);
   t.equal(`${await plain.send(['PING'])}`, '+PONG\r\n');
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  await plain.send(['CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes']);
   await refused;
 });
 

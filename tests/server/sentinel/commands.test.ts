@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { freePort } from '../../helpers/ports.js';
 import { findReference } from '../../helpers/reference.js';
-import { eventually, startSentinel } from '../../helpers/sentinels.js';
+import { startSentinel } from '../../helpers/sentinels.js';
 import { slowTest } from '../../helpers/slow.js';
+import { until } from '../../helpers/until.js';
 import type { WireConnection } from '../../helpers/wire.js';
 
 const OTHER = 'b'.repeat(40);
@@ -112,7 +113,7 @@ const CONNECTING = /\nflags\r\n\$\d+\r\n(?![^\r]*disconnected)/;
 /** The reply to a request, without ages. A report is asked for again if it was made during an attempt to connect. */
 async function replyOf({ wire }: { wire: WireConnection }, words: string[]): Promise<string> {
   let reply = '';
-  await eventually(async () => {
+  await until(async () => {
     reply = (await wire.send(words)).toString('latin1');
     return !CONNECTING.test(reply);
   });
@@ -164,7 +165,7 @@ t.test('a script is told of events, and tried again when it asks for that', asyn
   chmodSync(script, 0o755);
   t.equal(await call('SENTINEL', 'SET', 'mymaster', 'notification-script', 'notify.sh'), 'OK');
   await call('SENTINEL', 'DEBUG', 'script-retry-delay', '100');
-  await eventually(() => {
+  await until(() => {
     try {
       return readFileSync(notes, 'utf8').split('\n').length > 3;
     } catch {

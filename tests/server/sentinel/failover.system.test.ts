@@ -4,7 +4,8 @@ import t, { type Test } from 'tap';
 import { closing } from '../../helpers/closing.js';
 import { startServing } from '../../helpers/program.js';
 import { needReference, startReference } from '../../helpers/reference.js';
-import { eventually, type SentinelProcess, startSentinel } from '../../helpers/sentinels.js';
+import { type SentinelProcess, startSentinel } from '../../helpers/sentinels.js';
+import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const NAME = 'mymaster';
@@ -47,16 +48,16 @@ async function start(
     const info = String(await call('INFO', 'sentinel'));
     return info.includes('slaves=2,sentinels=3');
   };
-  await eventually(async () => (await Promise.all(sentinels.map(knowsAll))).every(Boolean));
+  await until(async () => (await Promise.all(sentinels.map(knowsAll))).every(Boolean));
   // Before a replica has acknowledged the data, the primary refuses to hand over to it.
   const isSynced = async () => {
     const info = String(await primary.wire.send(['INFO', 'replication']));
     return info.match(/state=online,offset=[1-9]/g)?.length === 2;
   };
-  await eventually(isSynced);
+  await until(isSynced);
   // Before its first sync our replica has the priority 0, and a Sentinel keeps that until its next INFO.
   for (const { call } of sentinels) {
-    await eventually(
+    await until(
       async () => !/slave-priority,0,/.test(String(await call('SENTINEL', 'REPLICAS', NAME))),
     );
   }
@@ -66,7 +67,7 @@ async function start(
 /** Waits until all Sentinels name the same new primary. @returns Its port. */
 async function newPort(sentinels: readonly SentinelProcess[], oldPort: number): Promise<string> {
   let ports: string[] = [];
-  await eventually(async () => {
+  await until(async () => {
     const addresses = await Promise.all(sentinels.map(({ call }) => call(...FIND)));
     ports = addresses.map((address) => (Array.isArray(address) ? String(address[1]) : ''));
     return new Set(ports).size === 1 && ports[0] !== String(oldPort);
@@ -91,7 +92,7 @@ for (const [name, priorities, isOurs] of [
     const [promoted, other] = isOurs ? [...replicas].reverse() : replicas;
     t.equal(port, `${promoted?.port}`);
     const wire = closing(t, await connect(other?.port ?? 0));
-    await eventually(async () => String(await wire.send(['INFO', 'replication'])).includes(port));
+    await until(async () => String(await wire.send(['INFO', 'replication'])).includes(port));
   });
 }
 
@@ -103,9 +104,7 @@ t.test('our Sentinel moves the primary to our server and back, as it is asked', 
   let { port } = primary;
   for (const options of [['COORDINATED'], ['COORDINATED'], []]) {
     // The replicas must follow the present primary before one can be the next.
-    await eventually(
-      async () => (await ours.call('SENTINEL', 'FAILOVER', NAME, ...options)) === 'OK',
-    );
+    await until(async () => (await ours.call('SENTINEL', 'FAILOVER', NAME, ...options)) === 'OK');
     const next = Number(await newPort(sentinels, port));
     t.equal(next === replicas[1]?.port, port === primary.port || options.length === 0);
     port = next;

@@ -1,9 +1,11 @@
 /** A Sentinel in a test's process: real client libraries find the primary, and its successor. */
+
 import { once } from 'node:events';
 import net, { type AddressInfo } from 'node:net';
 import { Redis } from 'ioredis';
 import t from 'tap';
 import { createSentinel, createServer } from '../../../server/index.js';
+import { untilReply } from '../../helpers/until.js';
 
 const NAME = 'mymaster';
 
@@ -33,9 +35,7 @@ t.test('ioredis finds the primary by a Sentinel, and the new one after a failove
   t.equal(await primary.call('GET', 'a'), '1');
   await replica.inSync();
   // The Sentinel asks the primary for its replicas.
-  while (!/slaves=1/.test(`${await sentinel.call('INFO', 'sentinel')}`)) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await untilReply(() => sentinel.call('INFO', 'sentinel'), /slaves=1/);
   await primary.close();
   t.equal(await client.incr('a'), 2);
   t.equal(await replica.call('GET', 'a'), '2');

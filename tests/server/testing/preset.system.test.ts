@@ -225,7 +225,7 @@ t.test('a connection keeps the process alive exactly when a socket does', async 
         subscribe: (socket) => socket.write('SUBSCRIBE news\\r\\n'),
         killed: (socket) => ask(6379, 'CLIENT', 'KILL', 'SKIPME', 'no'),
       };
-      const [early, ...names] = process.argv.slice(2);
+      const [waitMs, early, ...names] = process.argv.slice(2);
       const socket = new net.Socket().on('error', () => {});
       if (early === 'unref') socket.unref();
       socket.connect(6379).resume().write('PING\\r\\n');
@@ -234,7 +234,7 @@ t.test('a connection keeps the process alive exactly when a socket does', async 
       for (const name of names) await steps[name](socket);
       if (names.some((name) => ['end', 'destroy', 'quit', 'killed'].includes(name)) && !socket.closed) await once(socket, 'close');
       clearInterval(alive);
-      setTimeout(() => process.exit(7), 300).unref();`,
+      setTimeout(() => process.exit(7), Number(waitMs)).unref();`,
   };
   const { run } = project(t, files);
   const scripts = {
@@ -243,7 +243,8 @@ t.test('a connection keeps the process alive exactly when a socket does', async 
   };
   for (const [code, lines] of Object.entries(scripts)) {
     for (const line of lines) {
-      const args = ['main.mjs', ...line.split(' ')];
+      // A process that should end by itself may take long on a busy machine.
+      const args = ['main.mjs', code === '0' ? '60000' : '300', ...line.split(' ')];
       const ended = await Promise.all([
         run([...PRESET, ...args]),
         run([...VALKEY_TS, 'exec', '--', process.execPath, ...args]),
