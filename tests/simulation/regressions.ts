@@ -63,7 +63,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'a snapshot gets a stamp that entries still have',
-    seed: 6,
+    seed: 7,
     putBack: () =>
       both(
         replace(Stamps, () => ({
@@ -96,7 +96,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'COPY drops the fields that have expired by the clock of the replay',
-    seed: 12,
+    seed: 25,
     putBack: () => {
       // A table has no clock, so the one of the command that runs stands in.
       let nowMs = 0;
@@ -118,12 +118,12 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'a failed propagation does not reach the replicas',
-    seed: 13,
+    seed: 34,
     putBack: () => replace(Replication, () => ({ changeLost() {} })),
   },
   {
     when: 'a replica goes on after a command that it lacks',
-    seed: 2,
+    seed: 17,
     putBack: () =>
       replace(PrimaryLink, (original) => ({
         writeFailed(detail) {
@@ -133,7 +133,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'the name of a field of an index is read as an option of the field before',
-    seed: 19,
+    seed: 27,
     putBack: () =>
       both(
         replace(CanonicalReader, () => ({ isAtField: false })),
