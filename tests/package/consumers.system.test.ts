@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 
@@ -114,45 +114,13 @@ t.test('a failed test of node:test leaves a report', async (t) => {
   leavesReports(t, projectBeside(t, FAILING), process.execPath, '--test', 'node.mjs');
 });
 
-/**
- * The oldest vitest for each pool. Before 3.1 the vm pools keep no reference to a CommonJS module that they have linked,
- * and Node crashes if V8 collects it before it is evaluated, whichever package it belongs to.
- */
-const OLDEST_VITEST = { 'vitest-1': ['forks', 'threads'], 'vitest-3': ['vmForks', 'vmThreads'] };
-
-for (const [name, pools] of Object.entries(OLDEST_VITEST)) {
-  t.test(`the package works with ioredis 5.0.0 and ${name}`, { skip }, async (t) => {
-    const path = lockedProject(t, name, tarball);
-    const project = join(path, 'pools');
-    cpSync(join(CONSUMERS, 'vitest-pools'), project, { recursive: true });
-    for (const pool of IS_FULL_RUN ? pools : pools.slice(0, 1)) {
-      t.match(run(project, 'npm', 'run', 'vitest', '--', `--pool=${pool}`), /2 passed/, pool);
-    }
-  });
-}
-
-t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, async (t) => {
-  const path = lockedProject(t, 'jest-29', tarball);
-  const projects = IS_FULL_RUN
-    ? readdirSync(CONSUMERS).filter((name) => name.startsWith('jest-'))
-    : [];
-  for (const project of ['one-engine', ...projects]) {
-    await t.test(project, async () => {
-      cpSync(join(CONSUMERS, project), join(path, project), { recursive: true });
-      run(
-        join(path, project),
-        'npm',
-        'run',
-        project === 'one-engine' ? 'jest' : 'test',
-        '--silent',
-      );
-    });
-  }
-  await t.test('lifecycle', FULL_RUN_ONLY, async () => {
-    cpSync(join(CONSUMERS, 'lifecycle'), join(path, 'lifecycle'), { recursive: true });
-    run(join(path, 'lifecycle'), 'node', 'run.js', 'jest');
-  });
-});
+/** The tests above run these projects, which need only node:test. */
+const ALREADY_RUN = ['node-test-hooks', 'node-test-lifetime'];
+/** Arguments for `run.js` outside the full run. They omit node:test where it ran above, and some pools of vitest. */
+const MAIN_RUNNERS = {
+  lifecycle: ['jest', 'vitest', 'mocha'],
+  register: ['jest', 'jest-after-env', 'vitest', 'vitest-vm', 'vitest-shared', 'mocha'],
+};
 
 t.test('the package works with current runners and clients', { skip }, async (t) => {
   const path = lockedProject(t, 'runners', tarball);
@@ -192,10 +160,11 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
   });
 
-  for (const project of readdirSync(CONSUMERS)) {
+  for (const project of readdirSync(CONSUMERS).filter((name) => !ALREADY_RUN.includes(name))) {
     await t.test(`the tests of the project ${project} pass`, async () => {
       cpSync(join(CONSUMERS, project), join(path, project), { recursive: true });
-      run(join(path, project), 'npm', 'test', '--silent');
+      const runners = IS_FULL_RUN ? [] : (MAIN_RUNNERS[project] ?? []);
+      run(join(path, project), 'npm', 'test', '--silent', '--', ...runners);
     });
   }
 

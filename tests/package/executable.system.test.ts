@@ -19,6 +19,7 @@ import { IS_FULL_RUN } from '../helpers/long-run.js';
 import { ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { killAtTeardown, temporaryFolder } from '../helpers/program.js';
+import { project } from '../helpers/project.js';
 import { connectSecure } from '../helpers/tls-server.js';
 import { until } from '../helpers/until.js';
 import { connect } from '../helpers/wire.js';
@@ -139,6 +140,16 @@ t.test('It serves TLS, also with I/O threads', { skip: skip || noOpenssl }, asyn
   });
   t.teardown(() => wire.close());
   t.equal(`${await wire.send(['PING'])}`, '+PONG\r\n');
+});
+
+t.test('Its exec command redirects the connections of Node', { skip }, async (t) => {
+  const port = await freePort();
+  const script = `require('./ask.cjs').ask(${port}, 'PING').then(console.log)`;
+  const command = [executable, 'exec', '--', process.execPath, '-e', script];
+  const { code, stdout } = await project(t).run(command, {
+    REDIS_URL: `redis://127.0.0.1:${port}`,
+  });
+  t.strictSame({ code, stdout }, { code: 0, stdout: '+PONG\n' });
 });
 
 for (const name of IS_FULL_RUN ? PROGRAM_TESTS : PROGRAM_TESTS.slice(0, 1)) {
