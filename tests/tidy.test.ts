@@ -424,12 +424,16 @@ interface LockedPackage {
   readonly resolved?: string;
 }
 
-t.test(
-  'the lock file has the packages of every system, without which `npm ci` refuses it',
-  async (t) => {
-    const { packages }: { packages: Record<string, LockedPackage> } = JSON.parse(
-      read('package-lock.json'),
-    );
+const LOCK_FILES = [
+  '.',
+  ...readdirSync(`${ROOT}tests/packages`).map((name) => `tests/packages/${name}`),
+]
+  .map((directory) => `${directory}/package-lock.json`)
+  .filter((file) => existsSync(ROOT + file));
+
+for (const file of LOCK_FILES) {
+  t.test(`${file} has the packages of every system, which npm ci requires`, async (t) => {
+    const { packages }: { packages: Record<string, LockedPackage> } = JSON.parse(read(file));
     /** Looks in the folder that needs the package and in those above it, as Node does. */
     const isThere = (name: string, folder: string): boolean => {
       if (posix.join(folder, 'node_modules', name) in packages) return true;
@@ -447,5 +451,5 @@ t.test(
     );
     const hosts = Object.values(packages).filter(({ resolved = '' }) => resolved.includes('://'));
     t.strictSame(hosts, [], 'it names no registry: each of us may use another');
-  },
-);
+  });
+}
