@@ -17,7 +17,7 @@ import { REQUESTS, wordsOf } from '../helpers/version-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_229);
-const COUNT = Number(process.env.COUNT ?? runSize(2000, 5000));
+const COUNT = Number(process.env.COUNT ?? runSize(2000, 2000, 5000));
 
 /** A key for each group of commands. All names and values are spelled like options. */
 const KEYS = {

@@ -15,7 +15,7 @@ import { brokenPromise, end } from './trial.js';
 import { STEP_WATCHERS } from './watchers.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_217);
-const COUNT = Number(process.env.COUNT ?? runSize(3, 25));
+const COUNT = Number(process.env.COUNT ?? runSize(3, 10, 25));
 /** The number of shorter trials to try when a trial fails. */
 const ATTEMPTS = 200;
 

@@ -17,7 +17,7 @@ slowTest('a filter has all that was added, whatever is copied, moved or reloaded
   const move = moverOf(server.engine);
   const keys = ['one', 'two', 'three'];
   const model = new Map<string, { items: string[]; count: number }>();
-  for (let step = 0; step < runSize(300, 5000); step++) {
+  for (let step = 0; step < runSize(300, 1000, 5000); step++) {
     const [key, other] = [oneOf(random, keys), oneOf(random, keys)];
     const items = itemsFrom(random.int(3000), 1 + random.int(20));
     const options = ['CAPACITY', 1 + random.int(60), 'EXPANSION', 1 + random.int(3)];

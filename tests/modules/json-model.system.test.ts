@@ -116,7 +116,7 @@ t.test('documents of any size equal their model', async (t) => {
     assert.ok(isEqual, `${key} differs after ${after.join(' ').slice(0, 200)}`);
   };
   let largest = 0;
-  for (let step = 0; step < runSize(500, 5000); step++) {
+  for (let step = 0; step < runSize(500, 1500, 5000); step++) {
     if (step % 100 === 0) {
       for (const key of keys) {
         model[key] = { list: randomJson(random, 3000), a: randomJson(random, 3000) };

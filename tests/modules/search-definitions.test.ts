@@ -21,7 +21,7 @@ import { slowTest } from '../helpers/slow.js';
 slowTest('a schema reads back from its words and from its RDB message', async (t) => {
   const random = seeded(t);
   let accepted = 0;
-  for (let i = 0; i < runSize(1000, 100_000); i++) {
+  for (let i = 0; i < runSize(1000, 10_000, 100_000); i++) {
     const [types, grammar] = i % 2 === 0 ? [] : [REDIS_TYPES, REDIS_GRAMMAR];
     const given = ['i', ...randomDefinition(random, types)];
     const schema = unlessRefused(() => parseCreate(given, WIDEST_LIMITS, grammar));

@@ -285,7 +285,7 @@ t.test('a damaged payload is refused, or gives a value that works and can be sav
   const client = new ExactClient(server);
   const key = (kind = 's') => `${kind}${random.int(2)}`;
   const outcomes = new Set();
-  for (let step = 0; step < runSize(300, 10_000); step++) {
+  for (let step = 0; step < runSize(300, 2000, 10_000); step++) {
     for (const request of [seriesRequest(random, key), sketchRequest(random, key)]) {
       assert.doesNotMatch(client.ask(...request), /^-ERR internal/i, request.join(' '));
     }

@@ -35,7 +35,7 @@ t.test('buckets match a range query, and do not depend on the cache or on chunks
     const send = ({ call }) => call(...request).catch(({ message }) => message);
     assert.equal(await send(warm), await send(cold));
   };
-  for (let round = 0; round < runSize(4, 60); round++) {
+  for (let round = 0; round < runSize(4, 15, 60); round++) {
     const base = oneOf(random, [0, 2 ** 32 - 2000, 2 ** 53 - 20_000]);
     const duration = oneOf(random, [2500, 4096, 1e9]);
     const aggregators = [

@@ -77,7 +77,7 @@ for (const [title, module] of [
       payload: () =>
         raw('EXISTS', 'k') && raw('RESTORE', oneOf(random, KEYS), 0, raw('DUMP', 'k'), 'REPLACE'),
     };
-    for (let i = 0; i < runSize(300, 5000); i++) {
+    for (let i = 0; i < runSize(300, 1000, 5000); i++) {
       const step = random.int(5) === 0 ? oneOf(random, Object.keys(events)) : randomWrite(random);
       if (step in events) await events[step]();
       else

@@ -13,7 +13,7 @@ import { runSize } from '../helpers/long-run.js';
 import { type StartedServer, startServer } from '../helpers/server.js';
 
 const SEED = Number(process.env.SEED ?? 20_261_121);
-const COUNT = Number(process.env.COUNT ?? runSize(20_000, 300_000));
+const COUNT = Number(process.env.COUNT ?? runSize(20_000, 100_000, 300_000));
 const CLIENTS = 200;
 const QUEUES = 12;
 const CHANNELS = 8;

@@ -43,7 +43,7 @@ slowTest(
       const [actual, expected] = clients.map((client) => client.ask(...line.split(' ')));
       assert.equal(actual, expected, line);
     };
-    for (let round = 0; round < runSize(8, 200); round++) {
+    for (let round = 0; round < runSize(8, 40, 200); round++) {
       both('DEL x');
       both('XGROUP CREATE x g 0 MKSTREAM');
       let lastId = 0;
