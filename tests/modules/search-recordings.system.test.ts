@@ -2,11 +2,13 @@
  * Replays what valkey-search 1.2.1 answered under Valkey 9.1.2. The form is that of recordings.system.test.ts. The fields of a
  * document have no order; in a step marked `set`, the documents have none either.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { stem } from '../../modules/search/text/stemmer.js';
 import { Destination } from '../../persistence/propagation.js';
 import { RdbReader } from '../../persistence/rdb/reader.js';
+import { readNow } from '../../persistence/rdb/reading.js';
 import { ModuleFormats } from '../../persistence/values/module.js';
 import { ExactClient, requestText } from '../helpers/modules.js';
 import { searchRecordings, startWithSearch } from '../helpers/search.js';
@@ -228,7 +230,7 @@ for (const { aux, case: name, state } of CASES.filter((one) => one.aux)) {
     await maker.call(...state[0]);
     const reader = new RdbReader().point(Buffer.from(aux, 'latin1'), 1, aux.length);
     const { heap } = loader.server.engine.context.keyspace;
-    t.equal(formatsOf(loader).readAuxiliarySection(reader, heap), null);
+    t.equal(readNow(formatsOf(loader).readAuxiliarySection(reader, heap), 'truncated'), null);
     t.strictSame(await loader.call('FT.INFO', 'i'), await maker.call('FT.INFO', 'i'));
     t.equal(sectionOf(loader), sectionOf(maker));
     if (name.includes('accepts')) t.equal(sectionOf(maker), aux);
