@@ -28,7 +28,7 @@ export class ThreadTime {
       this.file ??= openSync('/proc/thread-self/stat', 'r');
       const length = readSync(this.file, this.bytes, 0, MAX_BYTES, 0);
       // The second field is a name in parentheses, which may contain blanks.
-      const start = this.bytes.lastIndexOf(')', length) + 2;
+      const start = this.bytes.lastIndexOf(')', length - 1) + 2;
       const fields = this.bytes.toString('latin1', start, length).split(' ', 13);
       return { user: Number(fields[11]) * TICK_USEC, system: Number(fields[12]) * TICK_USEC };
     } catch {

@@ -7,6 +7,7 @@ import { refusal, scriptError } from '../../../protocol/refusals/refusal.js';
 import { createServer } from '../../../server/index.js';
 import { Rates } from '../../../server/metrics/rates.js';
 import { Stats } from '../../../server/metrics/stats.js';
+import { ThreadTime } from '../../../server/metrics/thread-time.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -112,6 +113,13 @@ t.test('INFO cpu shows the CPU time of the thread that runs commands', async (t)
   // The process's time includes that of V8's threads, so it only bounds the wait.
   while ((await used()) === before && process.cpuUsage(spent).user < 5_000_000);
   t.ok((await used()) > before);
+});
+
+t.test('The CPU time of a thread does not depend on earlier contents of its buffer', async (t) => {
+  const time = new ThreadTime();
+  t.teardown(() => time.close());
+  time.bytes.fill(')');
+  t.equal(Number.isNaN(time.read()?.user), false);
 });
 
 t.test('INFO and MEMORY STATS do not visit every client', async (t) => {
