@@ -60,6 +60,11 @@ t.test('the generator makes each write command succeed with each of its options'
   t.strictSame(missing, []);
 });
 
+t.test('a slot import ends after DEBUG RELOAD on its target', LONG_RUN_ONLY, async (t) => {
+  t.setTimeout(0);
+  t.equal((await runTrial(216_759_211)).fault, null);
+});
+
 for (const { when, seed: firstSeed, putBack } of REGRESSIONS) {
   t.test(`it finds the fault again when ${when}`, LONG_RUN_ONLY, async (t) => {
     t.setTimeout(0);

@@ -138,7 +138,13 @@ export class SlotImport implements SlotSource {
   /** Checks the timeout, and advances the job. Called every 100 ms. @param isSecond - Whether an ACK is due. */
   tick(isSecond: boolean): void {
     const { context, job } = this;
-    if (!job.isInProgress || this.client === null) return;
+    if (!job.isInProgress) return;
+    if (this.client === null) {
+      // DEBUG RELOAD restores an import without its source. On a primary, no request will end it.
+      const isPrimary = !context.isReplica && !this.parts.cluster.state.myself.isReplica;
+      if (isPrimary && context.dataset.isSettled) this.ownersChanged();
+      return;
+    }
     const silentMs = context.clock.elapsedMs() - this.heardAtMs;
     if (silentMs > context.config.values.replTimeout * 1000) {
       context.log.warning(`Timing out slot migration ${job} after not receiving ack for too long`);
