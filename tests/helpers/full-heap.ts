@@ -37,6 +37,19 @@ export function simulateFullHeap(server: Server, { fault, random, strikes }: Ful
     if (context.dataset.isLoading || !strikes(entry)) return;
     const grants = random.int(2 ** random.int(5));
     armed = { entry, contents: contentsOf(server), marks: marks(), expired: expired(), grants };
+    if (/^ft\./i.test(entry.fullName)) excludeRestoredIndexes(armed);
+  }
+
+  /** In a cluster, each search command first restores the indexes that a flush has dropped. That is not its own change. */
+  function excludeRestoredIndexes(own: Armed): void {
+    const search = server.modules.loaded.find(({ module }) => module.name === 'search');
+    const gossip = search?.state.peer?.gossip;
+    if (!gossip) return;
+    gossip.apply = (...args) => {
+      delete gossip.apply;
+      gossip.apply(...args);
+      if (armed === own) Object.assign(own, { contents: contentsOf(server), marks: marks() });
+    };
   }
 
   function check({ code }, entry: CommandEntry): void {
