@@ -75,6 +75,8 @@ export class Pubsub {
 
   /** Subscribes a client to a name. A copy of the name is kept. */
   subscribe(client: Client, kind: TopicKind, name: Uint8Array): void {
+    // A transaction continues after its client was closed, and nothing would remove the subscription.
+    if (client.closed) return;
     const topics = this.topics[kind];
     let topic = topics.get(name);
     if (topic === undefined) {

@@ -166,3 +166,12 @@ slowTest('no stream of a primary violates an invariant', async (t) => {
     await server.close();
   }
 });
+
+t.test('a client that was closed during its transaction gets no subscription', async (t) => {
+  const { call, server } = await startServer(t);
+  const { clients, pubsub } = server.engine;
+  const client = clients.make(null);
+  clients.forget(client);
+  pubsub.subscribe(client, 'channel', Buffer.from('c'));
+  t.strictSame(await call('PUBSUB', 'CHANNELS'), []);
+});
