@@ -50,21 +50,30 @@ export class EngineRun {
   }
 
   snapshot(): Snapshot {
-    const { engine, internalClient } = this;
-    const databases = engine.context.keyspace.databases.length;
-    return internalClient.unchecked(() => Snapshot.take(internalClient, databases));
+    const databases = this.engine.context.keyspace.databases.length;
+    return this.unrestricted((client) => Snapshot.take(client, databases));
   }
 
   replaceData(snapshot: Snapshot): void {
-    const { config } = this.engine.context;
+    const { aof, commands, context } = this.engine;
+    const { config } = context;
+    const restore = () => this.unrestricted((client) => snapshot.restoreTo(client));
     const savePoints = config.text('save');
     // With save points, the flush would leave an empty RDB file until the next save.
     config.override('save', '');
     try {
-      this.internalClient.unchecked(() => snapshot.restoreTo(this.internalClient));
+      // The next startup could not replay a renamed command under its original name.
+      if (commands.hasRenamed) aof.rewriteAfter(restore);
+      else restore();
     } finally {
       config.override('save', savePoints);
     }
+  }
+
+  /** For copying data, whatever the server's role, limits and `rename-command` directives are. */
+  private unrestricted<T>(work: (client: InternalClient) => T): T {
+    const { engine, internalClient: client } = this;
+    return engine.commands.withOriginalNames(() => client.unchecked(() => work(client)));
   }
 
   checkpoint(): Checkpoint {

@@ -2,9 +2,6 @@
 import type { AuxiliaryRequest } from '../../persistence/values/module.js';
 import type { InternalClient } from './internal-client.js';
 
-/** The commands that copy keys and functions. @internal */
-export const SNAPSHOT_COMMANDS = ['dump', 'flushall', 'function', 'keys', 'pexpiretime', 'restore'];
-
 interface SavedKey {
   readonly db: number;
   readonly key: Uint8Array;

@@ -506,14 +506,30 @@ export class Aof {
     if (this.writer.isOpen) log.notice('Calling fsync() on the AOF file.');
     const isSynced = this.writer.seal() && this.writer.bufferedBytes === 0;
     if (isSynced && this.state === 'on' && !this.lacksChanges) return true;
-    if (options.has('nosave') || this.rewriteNow()) return true;
+    if (options.has('nosave')) return true;
+    log.notice('The AOF lacks changes: rewriting it before exiting.');
+    if (this.rewriteNow()) return true;
     log.warning(`The AOF is incomplete${isForced ? '. Exit anyway.' : ", can't exit."}`);
     return isForced;
   }
 
+  /** Runs `work` without appending its writes, and then rewrites the files. A failed rewrite is retried later. @internal */
+  rewriteAfter(work: () => void): void {
+    if (this.state === 'off') return work();
+    const { effects } = this.context;
+    this.flush();
+    this.rewrite.abort();
+    effects.removeSink(this.writer);
+    try {
+      work();
+    } finally {
+      effects.addSink(this.writer);
+    }
+    this.rewriteNow();
+  }
+
   private rewriteNow(): boolean {
     const { baseFormat: format, directory, rewrite } = this;
-    this.context.log.notice('The AOF lacks changes: rewriting it before exiting.');
     return this.replaceFiles(format, (name) =>
       rewrite.writeBaseNow(directory.vacate(name), format),
     );

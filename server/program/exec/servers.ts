@@ -8,7 +8,6 @@ import { DeclaredUsers } from '../../acl/declared-users.js';
 import { userSettings } from '../../acl/users.js';
 import { warnOfUnusedSettings } from '../../config/startup-checks.js';
 import { type EngineOwner, makeUsers } from '../../in-process/engine.js';
-import { SNAPSHOT_COMMANDS } from '../../in-process/snapshot.js';
 import type { ValkeyServer } from '../../index.js';
 import { LogOutput } from '../../log/output.js';
 import { loadModules } from '../../modules/startup.js';
@@ -59,7 +58,6 @@ export async function startServers(
   const { described, dir, keepsData, options } = setup;
   const { sockets } = plan;
   try {
-    checkRenamedCommands(setup, args);
     mkdirSync(dir, { recursive: true });
     const deployment = new Deployment(
       described,
@@ -86,18 +84,6 @@ export async function startServers(
     };
   } catch (cause) {
     throw described.origin === '' ? cause : invalidServer(described, cause);
-  }
-}
-
-/** Snapshots carry the data to the replicas at startup, and back to the first node after a Sentinel's failover. */
-function checkRenamedCommands(setup: ExecSetup, { directives }: ExecArguments): void {
-  const { described, keepsData, options } = setup;
-  if (!described.sentinel || !options.replicas || !(keepsData || options.data)) return;
-  for (const [name = ''] of directives['rename-command']) {
-    if (SNAPSHOT_COMMANDS.includes(name.toLowerCase()))
-      throw new Error(
-        `Cannot start replicas: rename-command ${name} is unsupported with a Sentinel and dir or data. Deny the command with an ACL rule instead`,
-      );
   }
 }
 

@@ -144,22 +144,51 @@ t.test('the file describes a primary with replicas and Sentinels', async (t) => 
   t.matchStrict(await run(exec('--shards=2', 'true')), { code: 1, stderr: /has a Sentinel/ });
 });
 
-t.test('data for the replicas of a Sentinel needs the commands that copy it', async (t) => {
-  const runWith = (entry, ...options) => {
-    const servers = [{ replicas: 1, sentinel: { name: 'main' }, ...entry }];
-    return project(t, { [FILE]: { servers } }).run(exec(...options, '--', 'echo', 'ran'));
-  };
-  const rename = (name) => ['--rename-command', name, 'other'];
-  const rejected = (name) => ({
-    code: 1,
-    stdout: /^$/,
-    stderr: new RegExp(`rename-command ${name} is unsupported.*ACL`),
+const RENAMES = {
+  'KEYS disabled': [['KEYS', '']],
+  'FLUSHALL disabled': [['FLUSHALL', '']],
+  'other commands renamed': ['DUMP', 'FUNCTION', 'PEXPIRETIME', 'RESTORE'].map((name) => [
+    name,
+    `MY-${name}`,
+  ]),
+};
+
+for (const [title, renames] of Object.entries(RENAMES)) {
+  const options = [
+    '--dir',
+    'data',
+    '--appendonly',
+    'yes',
+    ...renames.flatMap((pair) => ['--rename-command', ...pair]),
+  ];
+
+  t.test(`a Sentinel's failover keeps the data with ${title}`, async (t) => {
+    const port = await freePort();
+    const sentinel = { name: 'main', addresses: local(port) };
+    const servers = [
+      { config: { requirepass: 'pw' }, data: { count: '5' }, replicas: 1, sentinel },
+    ];
+    const { run } = project(t, { [FILE]: { servers } });
+    const client = exec(...options, '--', 'node', 'sentinel.mjs', `${port}`);
+    t.hasStrict(JSON.parse((await run([...client, '1'])).stdout), { count: 6 });
+    t.hasStrict(resultOf(await run(client)), { count: 7 });
   });
-  const ran = { code: 0, stdout: /^ran\n$/ };
-  for (const name of ['DUMP', 'FLUSHALL', 'FUNCTION', 'KEYS', 'PEXPIRETIME', 'RESTORE'])
-    t.matchStrict(await runWith({}, '--dir', 'data', ...rename(name)), rejected(name));
-  t.matchStrict(await runWith({ data: { a: '1' } }, ...rename('keys')), rejected('keys'));
-  t.matchStrict(await runWith({}, ...rename('KEYS')), ran, 'without data');
-  t.matchStrict(await runWith({ replicas: 0 }, '--dir', 'data', ...rename('KEYS')), ran);
-  t.matchStrict(await runWith({}, '--dir', 'data', ...rename('DEBUG')), ran, 'another command');
-});
+
+  t.test(`a cluster's replica starts with its primary's data with ${title}`, async (t) => {
+    const { run } = project(t);
+    const cluster = (replicas, ...command) =>
+      run(exec(...options, '--shards=1', `--replicas=${replicas}`, '--', ...command));
+    const replicaData = async () => resultOf(await cluster(1, 'node', 'cluster-replica.mjs'));
+    const send = async (replicas, request) =>
+      resultOf(await cluster(replicas, 'sh', '-c', `${PYTHON.join(' ')} "$REDIS_PORT ${request}"`));
+    t.strictSame(await replicaData(), { count: null, keys: 0 });
+    t.strictSame(await replicaData(), { count: '1', keys: 1 });
+    t.strictSame(await send(0, 'DEL count'), [':1']);
+    t.strictSame(
+      await replicaData(),
+      { count: null, keys: 0 },
+      'a key that was deleted without it',
+    );
+    t.match((await send(1, renames[0][0]))[0], /^-ERR unknown command/);
+  });
+}
