@@ -2,13 +2,22 @@
 import { Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { bytesOfText, quoted, stringOfBytes, textOf } from './text.js';
 
-const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
-const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
+/** The first `Intl` object loads locale data, which would delay the startup of `valkey-ts exec`. */
+function lazyFormat(options: Intl.NumberFormatOptions): (value: number) => string {
+  let format: Intl.NumberFormat | undefined;
+  return (value) => {
+    format ??= new Intl.NumberFormat('en', options);
+    return format.format(value);
+  };
+}
+
+const whole = lazyFormat({ maximumFractionDigits: 0 });
+const threeDigits = lazyFormat({ maximumSignificantDigits: 3 });
 
 /** The placeholder for a number that is not known. */
 export const NONE = '–';
 
-export const count = (value: number) => (Number.isFinite(value) ? WHOLE.format(value) : NONE);
+export const count = (value: number) => (Number.isFinite(value) ? whole(value) : NONE);
 
 export function counted(value: number, unit: string): string {
   return `${count(value)} ${value === 1 ? unit : `${unit.replace(/([^e])y$/, '$1ie')}s`}`;
@@ -18,7 +27,7 @@ function scaled(value: number, base: number, units: readonly string[]): string {
   if (!Number.isFinite(value)) return NONE;
   let step = 0;
   while (Math.abs(value) >= 999.5 * base ** step && step < units.length - 1) step++;
-  return `${SHORT.format(Math.round((value / base ** step) * 100) / 100)}${units[step]}`;
+  return `${threeDigits(Math.round((value / base ** step) * 100) / 100)}${units[step]}`;
 }
 
 export const short = (value: number) => scaled(value, 1000, ['', 'k', 'M', 'G']);
