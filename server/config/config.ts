@@ -269,6 +269,11 @@ export class Config {
     for (const listener of listeners) listener();
   }
 
+  /** As `restore`, but the other settings stay as they are. @internal */
+  merge(settings: Iterable<readonly [AnyName, Setting<unknown>]>): void {
+    this.restore(new Map([...this.current, ...settings]));
+  }
+
   private settingOf(name: AnyName): Setting<unknown> {
     const setting = this.current.get(name);
     if (setting === undefined) throw new Error(`Cannot find the setting of ${name}`);

@@ -86,8 +86,7 @@ export class EngineRun {
     const changed = [...checkpoint.configuration.settings].filter(
       ([name, setting]) => initial.get(name) !== setting,
     );
-    const { config } = this.engine.context;
-    config.restore(new Map([...config.settings(), ...changed]));
+    this.engine.context.config.merge(changed);
     checkpoint.addTo(this.engine, this.internalClient);
   }
 

@@ -74,8 +74,7 @@ export function makeEngine(options: EngineOptions, parts: EngineParts): Server {
   const { disk, exit, member, seed } = parts;
   const config = configOf(options.config ?? {}, options.emulate);
   if (options.emulate !== undefined) apply(config, 'emulate', options.emulate);
-  if (options.owner !== undefined)
-    config.restore(new Map([...config.settings(), ...options.owner.settings]));
+  if (options.owner !== undefined) config.merge(options.owner.settings);
   if (options.sharesDir || givenValue(options.config, 'dir') === undefined) {
     config.sharedDir = config.values.dir;
   }

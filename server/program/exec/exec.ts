@@ -59,9 +59,10 @@ export async function exec(given: readonly string[]): Promise<void> {
     void runCommand(args.command, environmentFor(running, routes, run), tell).then(async (code) => {
       // The last client may not have been accepted yet.
       await loopIterations(2);
-      if (!NOT_STARTED.includes(code)) hints.finish(routes.listening);
+      const events = readEvents(run);
+      if (!NOT_STARTED.includes(code)) hints.finish(events, routes.listening);
       if (workerCount?.() === 0) tell(NO_WORKERS);
-      process.exit(await finish(running, args, code, summary.finish(readEvents(run))));
+      process.exit(await finish(running, args, code, summary.finish(events)));
     });
     warmUp(running.flatMap(({ deployment }) => deployment.nodes)).catch((error: Error) =>
       tell(`the warm-up failed, so the first requests may be slow: ${error.message}`),

@@ -7,7 +7,7 @@ import type { SocketTransport } from '../../network/socket-transport.js';
 import { type Address, addressKey, distinct, formatAddress } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
 import { REPEATED_FAILURES } from '../../redirect/failed-connections.js';
-import { readEvents } from '../../redirect/run-directory.js';
+import { type RunEvent, readEvents } from '../../redirect/run-directory.js';
 import { isLocal, isTaken } from './sockets.js';
 
 type Tell = (text: string) => void;
@@ -48,18 +48,16 @@ export async function checkAddresses(
 /** Prints each hint once. */
 export class Hints {
   private readonly servers = new Set<ValkeyServer>();
-  private readonly run: string;
   private readonly tell: Tell;
   private readonly toldAddresses = new Set<string>();
   private hasToldOfLogin = false;
   private hadClient = false;
 
   constructor(run: string, tell: Tell) {
-    this.run = run;
     this.tell = tell;
     let earlier: string[] = [];
     const check = () => {
-      const failing = this.unreachable();
+      const failing = unreachableIn(readEvents(run));
       this.tellUnreachable(failing.filter((address) => earlier.includes(address)));
       earlier = failing;
     };
@@ -81,9 +79,8 @@ export class Hints {
   }
 
   /** Call it when the command has exited. @param listening - As in `Routes`. */
-  finish(listening: readonly string[] | undefined): void {
-    this.tellUnreachable(this.unreachable());
-    const events = readEvents(this.run);
+  finish(events: readonly RunEvent[], listening: readonly string[] | undefined): void {
+    this.tellUnreachable(unreachableIn(events));
     const warning = events.find((event) => event.kind === 'warning');
     if (warning !== undefined) this.tell(warning.text);
     const clients = [...this.servers].flatMap(({ engine }) => [...engine.clients.values()]);
@@ -94,16 +91,6 @@ export class Hints {
         ? 'no client connected. If the command ignores REDIS_URL, use --listen, and list addresses other than localhost:6379 in valkey-ts.config.json'
         : `no client connected to ${listOf(listening) || 'the servers, which have no local address'}. List the addresses that the command uses in valkey-ts.config.json`,
     );
-  }
-
-  private unreachable(): string[] {
-    const failures = new Map<string, number>();
-    for (const event of readEvents(this.run)) {
-      if (event.kind === 'connect-recovered') failures.set(event.address, Number.NEGATIVE_INFINITY);
-      if (event.kind === 'connect-failed')
-        failures.set(event.address, (failures.get(event.address) ?? 0) + 1);
-    }
-    return [...failures].flatMap(([address, count]) => (count < REPEATED_FAILURES ? [] : address));
   }
 
   private tellUnreachable(addresses: readonly string[]): void {
@@ -120,6 +107,16 @@ export class Hints {
 export function isOfCommand({ isPrimary, isReplica, transport }: Client): boolean {
   if (transport === null || transport.isInternal || isPrimary || isReplica) return false;
   return !((transport as SocketTransport).socket instanceof MemorySocket);
+}
+
+function unreachableIn(events: readonly RunEvent[]): string[] {
+  const failures = new Map<string, number>();
+  for (const event of events) {
+    if (event.kind === 'connect-recovered') failures.set(event.address, Number.NEGATIVE_INFINITY);
+    if (event.kind === 'connect-failed')
+      failures.set(event.address, (failures.get(event.address) ?? 0) + 1);
+  }
+  return [...failures].flatMap(([address, count]) => (count < REPEATED_FAILURES ? [] : address));
 }
 
 function listOf(addresses: readonly string[]): string {

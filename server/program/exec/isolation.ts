@@ -12,6 +12,7 @@ import { configurationOf } from '../../in-process/checkpoint.js';
 import { givenValue } from '../../in-process/engine.js';
 import { waitUntil } from '../../in-process/wait.js';
 import { startServer, type ValkeyServer } from '../../index.js';
+import { copyData } from '../../persistence/copy-data.js';
 import { distinct } from '../../redirect/address.js';
 import type { PortRoute, Routes } from '../../redirect/routes.js';
 import {
@@ -20,7 +21,6 @@ import {
   takeRequests,
   WORKER_POLL_MS,
 } from '../../redirect/worker-servers.js';
-import { copyData } from '../../scripting/debugger/server-copy.js';
 import { type RunningServer, showTrueSettings } from './servers.js';
 import type { ExecSetup } from './setup.js';
 import { socketPaths } from './sockets.js';
@@ -117,8 +117,7 @@ async function startCopy(
   for (const { body } of original.scripts.cache.all)
     server.inDatabase(0, (client) => client.peek(['SCRIPT', 'LOAD', latin1(body)]));
   const { roles, settings, users } = configurationOf(original);
-  const inherited = [...settings].filter(([name]) => !OWN_PARAMETERS.test(name));
-  context.config.restore(new Map([...context.config.settings(), ...inherited]));
+  context.config.merge([...settings].filter(([name]) => !OWN_PARAMETERS.test(name)));
   accounts.replaceAll({ roles, users });
   authentication.logins = original.authentication.logins;
   showTrueSettings(server, []);

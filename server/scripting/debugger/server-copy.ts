@@ -1,15 +1,3 @@
-/**
- * A copy of the server, on which a script is debugged while the original keeps serving clients.
- *
- * Valkey forks. Here a second `Server` is created in the same process, and all data is saved and loaded in RDB
- * format. That blocks the original for the time of a SAVE and a load, and needs memory for both. Changes by the
- * script are lost with the copy.
- *
- * The connection still belongs to the original server. Its input goes to a client of the copy, and the output of that
- * client to the connection.
- */
-import { RdbLoader } from '../../../persistence/rdb-load.js';
-import { Snapshot } from '../../../persistence/snapshot.js';
 import type { Request } from '../../../protocol/request.js';
 import type { Clients } from '../../clients/clients.js';
 import { ProcessTransport } from '../../clients/process-transport.js';
@@ -21,6 +9,7 @@ import type { ContextParts } from '../../context/context.js';
 import type { Executor } from '../../execution/executor.js';
 import type { Gate } from '../../execution/gate.js';
 import type { Modules } from '../../modules/modules.js';
+import { copyData } from '../../persistence/copy-data.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { DebugSessionParts } from './session.js';
 
@@ -101,50 +90,6 @@ export function copyOf(original: DebuggedServer, make: MakeServer): DebuggedServ
   copy.lifecycle.start();
   copyData(copy, original);
   return copy;
-}
-
-/** Copies the keys, functions and indexes into an empty server. */
-export function copyData(copy: DebuggedServer, { context, rdbSave }: DebuggedServer): void {
-  const { config, keyspace } = context;
-  const chunks: Uint8Array[] = [];
-  const snapshot = new Snapshot(
-    {
-      keyspace,
-      sink: { write: (bytes) => chunks.push(bytes), isFull: false },
-      facts: rdbSave.facts(false),
-      checksum: false,
-      keyDelayUsec: () => 0,
-    },
-    false,
-  );
-  snapshot.finish();
-  const loader = new RdbLoader({
-    keyspace: copy.context.keyspace,
-    listener: {
-      started() {},
-      auxField() {},
-      functionLibrary: (code) => copy.scripts.functions.loadFromFile(code, false),
-      emptyKey() {},
-      noChecksum() {},
-    },
-    relaxed: config.values.rdbVersionCheck === 'relaxed',
-    verifiesChecksum: false,
-    dropsExpired: false,
-    replaces: false,
-    namesKeys: false,
-  });
-  loader.bytesLeft = chunks.reduce((sum, { length }) => sum + length, 0);
-  for (const chunk of chunks) take(loader, chunk);
-}
-
-function take(loader: RdbLoader, chunk: Uint8Array): void {
-  for (let at = 0; at < chunk.length; ) {
-    const room = loader.room();
-    const part = chunk.subarray(at, at + room.length);
-    room.set(part);
-    loader.take(part.length);
-    at += part.length;
-  }
 }
 
 /** Gives the client of the copy the same state as the original's client. */
