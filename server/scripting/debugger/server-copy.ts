@@ -1,3 +1,13 @@
+/**
+ * A copy of the server, on which a script is debugged while the original keeps serving clients.
+ *
+ * Valkey forks. Here a second `Server` is created in the same process, and all data is saved and loaded in RDB
+ * format. That blocks the original for the time of a SAVE and a load, and needs memory for both. Changes by the
+ * script are lost with the copy.
+ *
+ * The connection still belongs to the original server. Its input goes to a client of the copy, and the output of that
+ * client to the connection.
+ */
 import type { Request } from '../../../protocol/request.js';
 import type { Clients } from '../../clients/clients.js';
 import { ProcessTransport } from '../../clients/process-transport.js';
