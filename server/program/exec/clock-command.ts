@@ -6,6 +6,7 @@
  */
 import { ManualClock, SystemClock } from '../../../datatypes/clock.js';
 import { command, container } from '../../../datatypes/command/command.js';
+import { replyHelp } from '../../../datatypes/command/help.js';
 import { loopIterations } from '../../../datatypes/event-loop.js';
 import { refusal } from '../../../protocol/refusals/refusal.js';
 import { integer } from '../../../protocol/spec.js';
@@ -60,8 +61,21 @@ export function addClockCommand(
       );
     },
   );
+  const help = command(
+    {
+      ...spec,
+      name: 'clock|help',
+      arity: 2,
+      flags: ['loading', 'stale'],
+      complexity: 'O(1)',
+      summary: 'Lists the subcommands of CLOCK.',
+    },
+    (call) => replyHelp(call, 'CLOCK', ['ADVANCE <milliseconds>', `    ${advance.spec.summary}`]),
+  );
   const summary = 'Controls the time of a test server.';
-  commands.add(container({ ...spec, name: 'clock', arity: -2, flags: [], summary }, [advance]));
+  commands.add(
+    container({ ...spec, name: 'clock', arity: -2, flags: [], summary }, [advance, help]),
+  );
 }
 
 async function skipTime(timeline: readonly ValkeyServer[], givenMs: number): Promise<void> {

@@ -96,6 +96,12 @@ t.test('a jump is rejected where it is unsafe or unknown', async (t) => {
   await t.rejects((await startServer(t)).call('CLOCK', 'ADVANCE', 1), /unknown command/);
 });
 
+t.test('the error for an unknown subcommand leads to the help', async (t) => {
+  const { send } = (await serve(t)).connect();
+  t.matchStrict(await send('CLOCK SKIP 1'), /Try CLOCK HELP/);
+  t.equal((await send('CLOCK HELP'))[1], 'ADVANCE <milliseconds>');
+});
+
 t.test('a jump moves all servers without stored data, and causes no failover', async (t) => {
   const port = await freePorts(11);
   const local = (from, length = 1) =>
