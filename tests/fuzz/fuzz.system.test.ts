@@ -66,3 +66,21 @@ for (const [promise, breach] of Object.entries(BREACHES)) {
     t.equal(found?.split('\n')[0], promise);
   });
 }
+
+t.test('a step is charged for its own CPU time, and not for that of the watchers', async (t) => {
+  const usage = { user: 0, system: 0 };
+  t.capture(process, 'cpuUsage', () => ({ ...usage }));
+  const stage = new Stage();
+  t.teardown(() => stage.tidy());
+  await stage.start();
+  const faultAfter = async (stepMicros) => {
+    usage.user += 9_000_000;
+    const played = stage.play(ask(0, ['PING']));
+    usage.user += stepMicros;
+    await played;
+    return brokenPromise(STEP_WATCHERS, stage);
+  };
+  t.equal(await faultAfter(1000), null);
+  t.equal(await faultAfter(3_000_000), 'No step takes too much CPU time\nA step took 3000 ms');
+  await end(stage);
+});

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { setInterval } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { cpuTimeMs } from './cpu-time.js';
 import type { Step } from './step.js';
-import { cpuTimeMs } from './work-meter.js';
 
 /** A request to the worker thread: about the trial of a seed, or about the given steps. */
 export interface Question {

@@ -24,9 +24,9 @@ import { Server } from '../../server/server.js';
 import { TestDisk } from '../helpers/disk.js';
 import { simulateFullHeap } from '../helpers/full-heap.js';
 import { encodeRequest } from '../helpers/wire.js';
+import { cpuTimeMs } from './cpu-time.js';
 import type { Step, Words } from './step.js';
 import { Visitor } from './visitor.js';
-import { WorkMeter } from './work-meter.js';
 
 export const CONFIG_FILE = 'valkey.conf';
 
@@ -74,7 +74,6 @@ export class Stage {
   cost: Cost = { cpuMs: 0, heapBytes: 0 };
   private strikes = 0;
   private readonly folder = mkdtempSync(join(tmpdir(), 'valkey-ts-fuzz-'));
-  private readonly work = new WorkMeter();
   private running: Server | null = null;
 
   constructor() {
@@ -90,10 +89,10 @@ export class Stage {
   async play(step: Step): Promise<void> {
     this.strikes = 0;
     const { used_heap_size: heapBytes } = getHeapStatistics();
-    const startMs = performance.now();
+    const startMs = cpuTimeMs();
     await this.act(step);
     this.server.replies.flush();
-    const cpuMs = this.work.during(performance.now() - startMs);
+    const cpuMs = cpuTimeMs() - startMs;
     this.cost = {
       // Advancing the clock runs thousands of cron ticks, between which other clients would be served.
       cpuMs: step.action === 'wait' ? 0 : cpuMs,
