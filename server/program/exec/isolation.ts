@@ -103,7 +103,7 @@ async function startCopy(
   const config = { ...setup.options.config, dir, 'http-port': 0 };
   const options = { ...setup.options, clock: copyOfClock(clock), config, data: {}, port: 0 };
   const { server, ready } = startServer(options, undefined, ownerOfCopy(copies));
-  const { accounts, authentication, context, modules } = server.engine;
+  const { accounts, authentication, commands, context, modules } = server.engine;
   copies.push(server);
   await ready;
   await waitUntil('copy the server', () => original.context.busy && 'a script is running', {
@@ -114,8 +114,10 @@ async function startCopy(
     if (!loaded.includes(module.name)) modules.load({ args, module, path }, new Map());
   copyData(server.engine, original);
   modules.reportLoaded();
-  for (const { body } of original.scripts.cache.all)
-    server.inDatabase(0, (client) => client.peek(['SCRIPT', 'LOAD', latin1(body)]));
+  commands.withOriginalNames(() => {
+    for (const { body } of original.scripts.cache.all)
+      server.inDatabase(0, (client) => client.peek(['SCRIPT', 'LOAD', latin1(body)]));
+  });
   const { roles, settings, users } = configurationOf(original);
   context.config.merge([...settings].filter(([name]) => !OWN_PARAMETERS.test(name)));
   accounts.replaceAll({ roles, users });

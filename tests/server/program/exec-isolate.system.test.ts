@@ -139,15 +139,14 @@ t.test("a worker's server is a copy, and ends with the worker", async (t) => {
     '--isolate',
     '--loadmodule=search',
     '--enable-module-command=yes',
-    '--rename-command',
-    'keys',
-    '',
+    ...['--rename-command', 'keys', ''],
+    ...['--rename-command', 'script', 'hidden'],
   ];
   const { connect, startWorker } = await serve(t, args, {
     [FILE]: { servers: [{ data: { removed: 1 } }] },
   });
   const shared = connect();
-  const sha = await shared.script('LOAD', 'return 7');
+  const sha = await shared.call('HIDDEN', 'LOAD', 'return 7');
   await shared.function(
     'LOAD',
     "#!lua name=lib\nredis.register_function('eight', function() return 8 end)",
