@@ -128,10 +128,11 @@ t.test('a jump moves all servers without stored data, and causes no failover', a
 });
 
 t.test('a Python client skips time', needsPython(), async (t) => {
-  t.matchStrict(await project(t).run(exec(PYTHON, '-m', 'pytest', 'test_clock.py')), {
-    code: 0,
-    stdout: /1 passed/,
-  });
+  const { run } = project(t);
+  const pytest = (name) => [PYTHON, '-m', 'pytest', `test_clock.py::${name}`];
+  const passed = { code: 0, stdout: /1 passed/ };
+  t.matchStrict(await run(exec(...pytest('test_a_lock_expires'))), passed);
+  t.matchStrict(await run(exec('--shards=3', ...pytest('test_keys_expire_on_all_shards'))), passed);
 });
 
 t.test("a worker's server is a copy, and ends with the worker", async (t) => {
