@@ -211,8 +211,8 @@ export interface ModuleState {
    * false to be called again sooner.
    */
   slice?(budgetMs: number): boolean;
-  /** Called after a file or a full sync has been loaded. @internal */
-  loaded?(): void;
+  /** Called after a file or a full sync has been loaded. With `reportsKeys`, `keyChanged` follows for each key. @internal */
+  loaded?(reportsKeys: boolean): void;
   /** Whether it is still rebuilding indexes for loaded data. The server is not ready meanwhile. @internal */
   readonly isRestoring?: boolean;
   /** Gauges for /metrics. @internal */

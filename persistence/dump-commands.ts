@@ -32,6 +32,7 @@ import {
 import { RdbReader } from './rdb/reader.js';
 import { readNow } from './rdb/reading.js';
 import { RdbWriter } from './rdb/writer.js';
+import type { KeyMetadata } from './values/format.js';
 import { compressorOf, formatOf, readerFor } from './values/formats.js';
 import { LACKED_TYPES } from './values/redis.js';
 
@@ -203,15 +204,26 @@ export function entryOfPayload(
   const [type, version] = [payload[0] as number, versionOfPayload(payload)];
   const lacked = isForeignVersion(version) ? LACKED_TYPES.get(type) : undefined;
   if (lacked !== undefined) throw lackedType(lacked);
-  const read = readerFor(type, version);
-  const atMs = expireAtMs === 0n ? NEVER : Math.max(0, Number(expireAtMs));
   const target = {
     key: call.buffer,
     keyStart: call.start(keyAt),
     keyEnd: call.end(keyAt),
-    expireAtMs: atMs,
     access: accessOf(call, options),
   };
+  return readPayload(keyspace, payload, target, expireAtMs);
+}
+
+/** As `entryOfPayload`, for a payload whose footer is valid. @param expireAtMs - 0 for none. @internal */
+export function readPayload(
+  keyspace: Keyspace,
+  payload: Uint8Array,
+  { access, key, keyEnd, keyStart }: Omit<KeyMetadata, 'expireAtMs'>,
+  expireAtMs: bigint,
+): Ref {
+  const type = payload[0] as number;
+  const read = readerFor(type, versionOfPayload(payload));
+  const atMs = expireAtMs === 0n ? NEVER : Math.max(0, Number(expireAtMs));
+  const target = { key, keyStart, keyEnd, expireAtMs: atMs, access };
   // As in Valkey, a truncated value may continue into the footer.
   const reader = keyspace.singleton(RdbReader).point(payload, 1, payload.length);
   const result = read === undefined ? NONE : read(keyspace, reader, target);

@@ -12,6 +12,7 @@ import { NONE, type Ref } from '../datatypes/store/arena.js';
 import { NEVER } from '../datatypes/store/entry.js';
 import { copied, NO_BYTES, withView } from '../protocol/bytes/byte-views.js';
 import { toLatin1 } from '../protocol/bytes/bytes.js';
+import { INT64_MAX } from '../protocol/bytes/numbers.js';
 import { corruptionOf, typeText } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
 import {
@@ -81,6 +82,8 @@ export interface LoadOptions {
   readonly verifiesChecksum: boolean;
   /** Whether expired keys and hash fields are skipped. */
   readonly dropsExpired: boolean;
+  /** For a copy in memory: by how much keys expire later, and before which time they count as expired. Default: now. */
+  readonly expiry?: { readonly laterMs: number; readonly beforeMs: number } | undefined;
   /** Whether error messages may contain the key's name. */
   readonly namesKeys: boolean;
   /** Whether an existing key is replaced. If not, a duplicate key is an error. */
@@ -301,6 +304,7 @@ export class RdbLoader {
         return;
       case Opcode.expireAtMs:
         this.expireAtMs = reader.exactTimestamp();
+        if (this.options.expiry?.laterMs) this.postpone(this.options.expiry.laterMs);
         return;
       case Opcode.frequency:
         this.frequency = reader.byte();
@@ -330,6 +334,15 @@ export class RdbLoader {
       default:
         return this.readKey(opcode);
     }
+  }
+
+  private postpone(laterMs: number): void {
+    const atMs = this.expireAtMs + BigInt(Math.round(laterMs));
+    this.expireAtMs = atMs > INT64_MAX ? INT64_MAX : atMs;
+  }
+
+  private get expiredBeforeMs(): number {
+    return this.options.expiry?.beforeMs ?? this.options.keyspace.clock.now();
   }
 
   private selectDatabase(): void {
@@ -442,7 +455,7 @@ export class RdbLoader {
       keyEnd,
       expireAtMs: this.expireAtMs === NO_EXPIRY ? NEVER : Math.max(0, Number(this.expireAtMs)),
       access: this.access(),
-      dropFieldsBeforeMs: dropsExpired ? keyspace.clock.now() : 0,
+      dropFieldsBeforeMs: dropsExpired ? this.expiredBeforeMs : 0,
     };
     const value = read(keyspace, reader, facts);
     if (typeof value === 'number') this.endKey(type, facts, value);
@@ -491,7 +504,7 @@ export class RdbLoader {
     } else if (
       dropsExpired &&
       facts.expireAtMs !== NEVER &&
-      facts.expireAtMs < keyspace.clock.now()
+      facts.expireAtMs < this.expiredBeforeMs
     ) {
       keyspace.releaseEntry(ref);
       this.keysExpired++;

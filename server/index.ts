@@ -9,30 +9,28 @@
  * await server.close();
  * ```
  */
-import { type Clock, ManualClock, SystemClock } from '../datatypes/clock.js';
+import type { Clock, ManualClock } from '../datatypes/clock.js';
 import type { Command } from '../datatypes/command/command.js';
-import { TimersClock } from '../datatypes/timers-clock.js';
 import { checkOptions } from '../protocol/checks.js';
 import { COMMANDS } from './commands/index.js';
 import { sentinelCommands } from './commands/sentinel/table.js';
 import { type StartedCluster, startNodes } from './in-process/cluster/start.js';
 import type { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 import { guardAddresses, releaseAddress } from './in-process/connection/claimed-addresses.js';
-import type { EngineOwner } from './in-process/engine.js';
 import { LocalNetwork } from './in-process/network/local-network.js';
 import {
   CLUSTER_OPTIONS,
   type ClusterOptions,
-  emulateOf,
   SENTINEL_OPTIONS,
   SERVER_OPTIONS,
   type SentinelOptions,
   type ServerOptions,
-  withRest,
 } from './in-process/options.js';
+import { clockOf, planOf, withRest } from './in-process/plan.js';
 import { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';
 import { ValkeyServer } from './in-process/valkey-server.js';
 import { readAddress } from './redirect/address.js';
+import type { StartupPlan } from './startup/plan.js';
 
 export type { Clock, Timer } from '../datatypes/clock.js';
 export { ManualClock } from '../datatypes/clock.js';
@@ -145,33 +143,19 @@ export interface StartedServer {
 /** Like `createServer`, but returns the server before it is ready. */
 export function startServer(options?: ServerOptions): StartedServer;
 /** @param commands - The commands that it has. @internal */
-export function startServer(
-  options: ServerOptions,
-  commands: readonly Command[] | undefined,
-  owner?: EngineOwner,
-): StartedServer;
-export function startServer(
-  options: ServerOptions = {},
-  commands = COMMANDS,
-  owner?: EngineOwner,
-): StartedServer {
+export function startServer(options: ServerOptions, commands: readonly Command[]): StartedServer;
+export function startServer(options: ServerOptions = {}, commands = COMMANDS): StartedServer {
   guardAddresses(options);
   checkOptions('start server', options, SERVER_OPTIONS);
+  return startPlanned(planOf(options, commands), options);
+}
+
+/** Like `startServer`. The plan replaces the options `config`, `emulate`, `modules` and `users`. @internal */
+export function startPlanned(plan: StartupPlan, options: ServerOptions): StartedServer {
   const { replicaOf } = options;
-  const clock = clockOf(options.clock ?? replicaOf?.clock ?? 'system');
+  const clock = clockOf(options.clock ?? replicaOf?.clock);
   const network = replicaOf?.network ?? options.network ?? new LocalNetwork(clock);
-  const modules = options.modules ?? (replicaOf && modulesOf(replicaOf));
-  const emulate = emulateOf(options);
-  const server = new ValkeyServer({
-    ...options,
-    clock,
-    commands,
-    emulate,
-    modules,
-    network,
-    owner,
-    ...withRest({ ...options, ...(modules && { modules }) }, emulate),
-  });
+  const server = new ValkeyServer({ ...options, clock, network, ...withRest(plan, options) });
   return { server, ready: server.begin() };
 }
 
@@ -195,20 +179,10 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Valke
 }
 
 /** Like `createCluster`, but returns the cluster before it is ready. */
-export function startCluster(options?: ClusterOptions): StartedCluster;
-/** @internal */
-export function startCluster(
-  options: ClusterOptions,
-  owner: EngineOwner | undefined,
-): StartedCluster;
-export function startCluster(options: ClusterOptions = {}, owner?: EngineOwner): StartedCluster {
+export function startCluster(options: ClusterOptions = {}): StartedCluster {
   guardAddresses(options);
   checkOptions('start a cluster', options, CLUSTER_OPTIONS);
-  return startNodes(
-    { ...options, emulate: emulateOf(options), owner },
-    clockOf(options.clock ?? 'system'),
-    COMMANDS,
-  );
+  return startNodes(planOf(options, COMMANDS), options, clockOf(options.clock));
 }
 
 /**
@@ -234,9 +208,8 @@ export async function createSentinel<C extends Clock = Clock>(
   if (options.authUser !== undefined && options.authPass === undefined) {
     throw invalid('authUser needs authPass');
   }
-  const commands = sentinelCommands(COMMANDS);
-  const setup = { ...options, data: {}, clock, commands, emulate: emulateOf(options), network };
-  const sentinel = new ValkeySentinel(setup, options);
+  const plan = planOf(options, sentinelCommands(COMMANDS));
+  const sentinel = new ValkeySentinel({ ...options, data: {}, clock, network, plan }, options);
   await sentinel.begin();
   try {
     await sentinel.watch();
@@ -258,16 +231,4 @@ export function releaseAddresses(...addresses: readonly string[]): void {
   // A call without an address must not pass for a release of all.
   const [first = '', ...others] = addresses;
   for (const address of [first, ...others].map(readAddress)) releaseAddress(address);
-}
-
-/** Also those that its `emulate` implies, as a replica may have another. */
-function modulesOf({ engine, setup }: ValkeyServer): NonNullable<ServerOptions['modules']> {
-  return [...(setup.modules ?? []), ...engine.context.emulation.profile.modules];
-}
-
-function clockOf(clock: NonNullable<ServerOptions['clock']>): Clock {
-  if (clock === 'manual') return new ManualClock();
-  if (clock === 'timers') return new TimersClock();
-  // Only the server's sockets should keep the process alive, not its timers.
-  return clock === 'system' ? new SystemClock({ keepsAlive: false }) : clock;
 }

@@ -103,10 +103,12 @@ export class ServerCall extends ClientCall {
   }
 
   override checkDerivedKeys(name: Uint8Array, slotError: Refusal | null): void {
-    super.checkDerivedKeys(name, slotError);
     const { client, entry, isFromScript, server } = this;
+    // With this rule on, it reports and throws the error of a cluster too.
+    if (!server.context.config.values.requireSameSlot) super.checkDerivedKeys(name, slotError);
     if (entry !== null && server.rules.appliesTo(client))
       server.rules.checkDerivedKeys(entry, isFromScript, name, slotError);
+    else super.checkDerivedKeys(name, slotError);
   }
 
   override get mayReadAllKeys(): boolean {

@@ -76,8 +76,11 @@ export class SearchState implements ModuleState {
   }
 
   /** The duration of a load does not count as idle time of a TEMPORARY index. */
-  loaded(): void {
-    for (const index of this.registry.all) index.touch();
+  loaded(reportsKeys: boolean): void {
+    for (const index of this.registry.all) {
+      index.touch();
+      if (reportsKeys) index.skipBackfill();
+    }
     // The cluster's catalog may have more indexes than the data, and readiness depends on those too.
     this.peer?.gossip.indexesChanged();
   }

@@ -95,7 +95,7 @@ export interface AuxiliaryData {
   load(reader: ModuleReader, version: number): NoPromise;
   /**
    * Returns the requests that recreate the data, which run before any key is loaded. Used for an AOF without an RDB
-   * preamble, and for `server.snapshot`.
+   * preamble, and for replicas after `server.restore`.
    */
   rewrite?(): readonly AuxiliaryRequest[];
 }
@@ -132,7 +132,8 @@ const AFTER_KEYS = 2;
 /** What the modules of one server have added: `keyspace.singleton(ModuleFormats)`. */
 export class ModuleFormats {
   readonly auxiliaries = new Set<AuxiliaryData>();
-  private keptRequests: AuxiliaryRequest[] | null = null;
+  private kept: { sections: ReadonlyMap<string, Uint8Array>; requests: AuxiliaryRequest[] } | null =
+    null;
   private readonly types: ValueType[] = [];
   private readonly formats: ValueFormat[] = [];
 
@@ -187,29 +188,36 @@ export class ModuleFormats {
 
   /** The auxiliary sections of all modules as they are now. */
   auxiliarySections(): Uint8Array {
-    const out = new RdbWriter(null);
-    const parts = new ModuleWriter(out);
+    return Buffer.concat([...this.sectionsByName().values()]);
+  }
+
+  /** The auxiliary sections that are not empty. @internal */
+  sectionsByName(): ReadonlyMap<string, Uint8Array> {
+    if (this.kept !== null) return this.kept.sections;
+    const sections = new Map<string, Uint8Array>();
     for (const data of this.auxiliaries) {
-      const start = out.size;
+      const out = new RdbWriter(null);
+      const parts = new ModuleWriter(out);
       out.byte(Opcode.moduleAux);
       out.length(moduleTypeId(data.name, data.version));
       parts.unsigned(AFTER_KEYS);
       const emptySize = out.size;
       data.save(parts);
-      if (out.size === emptySize) out.rewind(start);
-      else endModuleParts(out);
+      if (out.size === emptySize) continue;
+      endModuleParts(out);
+      sections.set(data.name, out.finish());
     }
-    return out.finish();
+    return sections;
   }
 
   /** As `auxiliarySections`, in the form of requests. */
   auxiliaryRequests(): AuxiliaryRequest[] {
-    return this.keptRequests ?? [...this.auxiliaries].flatMap((data) => data.rewrite?.() ?? []);
+    return this.kept?.requests ?? [...this.auxiliaries].flatMap((data) => data.rewrite?.() ?? []);
   }
 
   /** The modules are about to free their data. A closed server keeps its keys for a restart, and so this too. */
-  keepAuxiliaryRequests(): void {
-    this.keptRequests = this.auxiliaryRequests();
+  keepAuxiliaryData(): void {
+    this.kept = { sections: this.sectionsByName(), requests: this.auxiliaryRequests() };
   }
 
   /**

@@ -213,8 +213,6 @@ export class CommandTable {
   private byName = new Map<string, CommandEntry>();
   /** All commands and subcommands by their full names in lower case, which `rename-command` does not change. */
   readonly originals = new Map<string, CommandEntry>();
-  /** Whether `rename` has changed a name. @internal */
-  hasRenamed = false;
   /** One more than the highest id of a command. The id of one that was removed is not given again. */
   idCount = 0;
   /** All ACL categories. A module may add one. */
@@ -251,7 +249,6 @@ export class CommandTable {
     for (const [name, entry] of copy.originals) entry.id = this.originals.get(name)?.id ?? 0;
     copy.idCount = this.idCount;
     copy.categories = this.categories;
-    copy.hasRenamed = this.hasRenamed;
     for (const [name, { fullName }] of this.byName) {
       const entry = copy.originals.get(fullName.toLowerCase());
       if (entry !== undefined) copy.byName.set(name, entry);
@@ -360,23 +357,8 @@ export class CommandTable {
     if (after !== before && this.byName.has(after)) return 'Target command name already exists';
     this.byName.delete(before);
     if (after !== '') this.byName.set(after, entry);
-    this.hasRenamed = true;
     this.fill();
     return undefined;
-  }
-
-  /** Runs `work` as if no command had been renamed or disabled by `rename`. @internal */
-  withOriginalNames<T>(work: () => T): T {
-    if (!this.hasRenamed) return work();
-    const { byName } = this;
-    this.byName = new Map([...this.originals].filter(([name]) => !name.includes('|')));
-    this.fill();
-    try {
-      return work();
-    } finally {
-      this.byName = byName;
-      this.fill();
-    }
   }
 
   /** The command named by argument `i` of the request, in any case. */

@@ -250,6 +250,14 @@ export class Config {
     this.put(name, parameter.read(wordsOf(parameter, text), this.settingOf(name)));
   }
 
+  /** Another configuration with the same settings, and without listeners. Call it before modules are loaded. @internal */
+  copy(): Config {
+    const copy = new Config();
+    copy.restore(this.current);
+    for (const [name, words] of this.moduleSettings) copy.moduleSettings.set(name, words);
+    return copy;
+  }
+
   /** A copy of all settings, for `restore`. */
   settings(): Settings {
     return new Map(this.current);

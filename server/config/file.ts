@@ -49,7 +49,7 @@ export interface SentinelDirective {
 export type ShardLines = Partial<Record<(typeof SHARD_DIRECTIVES)[number], string>>;
 
 /** The lines that do not set parameters, by name: the words after the name, in the order of the lines. */
-interface Directives {
+export interface Directives {
   readonly 'rename-command': (readonly string[])[];
   readonly user: (readonly string[])[];
   readonly role: (readonly string[])[];

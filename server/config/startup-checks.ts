@@ -1,7 +1,6 @@
 /** Checks of the settings before the server starts: limits of the system, and parameters without effect. */
 
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { hasWebAssembly } from '../../datatypes/store/assembler.js';
 import type { Config } from './config.js';
 import type { ConfigValues } from './parameters/table.js';
@@ -100,13 +99,6 @@ export function warnOfUnusedSettings(
     if (effect !== 'none' || config.isDefault(name) || config.text(name) === '') continue;
     log.warning(`The parameter '${name}' is set, but nothing in this server depends on it yet.`);
   }
-}
-
-/** Logs a warning when `--shards` seems to have been forgotten. */
-export function warnOfShardFolders(config: Config, log: WarningLog): void {
-  const folder = join(config.path('dir'), 'shard-0');
-  if (config.values.clusterEnabled || !existsSync(folder)) return;
-  log.warning(`${folder} belongs to a cluster: without --shards, its data is not loaded.`);
 }
 
 /** Logs a warning when the fast loops of WebAssembly cannot run. Trying takes time, so only where that is likely. */

@@ -16,6 +16,8 @@ export interface BackgroundContext {
 export class Background {
   /** Whether background work runs now. */
   isRunning = false;
+  /** Whether that is the work of `runNow`. @internal */
+  isForProgram = false;
   /** Keeps work for later while a test holds the server; false when the work is to run now. */
   defers: (work: () => void) => boolean = () => false;
 
@@ -35,6 +37,24 @@ export class Background {
     context.effects.endBackgroundUnit();
     this.isRunning = false;
     context.attempt('after work in the background', () => context.lifecycle.afterBackgroundWork());
+  }
+
+  /** Like `run`, for the program around the server: `work` is never deferred, and its error is thrown. @internal */
+  runNow<T>(work: () => T): T {
+    if (this.isRunning) return work();
+    const { context } = this;
+    context.refreshClock();
+    this.isRunning = true;
+    this.isForProgram = true;
+    try {
+      return work();
+    } finally {
+      context.effects.endBackgroundUnit();
+      this.isRunning = false;
+      this.isForProgram = false;
+      context.lifecycle.beforeReply();
+      context.lifecycle.afterBackgroundWork();
+    }
   }
 
   /** Runs `work` in `delayMs` milliseconds. */

@@ -16,3 +16,13 @@ export interface Crash {
 export function crashedBy(signal: number): string {
   return `valkey ${VERSION} crashed by signal: ${signal}`;
 }
+
+/** A module or a user keeps the server from starting. `cause` is the error for a program that has no log. @internal */
+export class StartupFailure extends Error {
+  readonly logLines: readonly string[];
+
+  constructor(message: string, logLines: readonly string[], cause?: unknown) {
+    super(message, { cause });
+    this.logLines = logLines;
+  }
+}

@@ -71,7 +71,7 @@ export interface ExecutorParts {
   readonly clients: Clients;
   readonly replies: Pick<Replies, 'outputOf' | 'error'>;
   readonly pushes: Pick<PushQueue, 'isWaiting' | 'release'>;
-  readonly gate: Pick<Gate, 'session' | 'exempt' | 'refuse' | 'allowsFastPath'>;
+  readonly gate: Pick<Gate, 'session' | 'refuse' | 'allowsFastPath'>;
   /** Null for a server without a cluster. */
   readonly redirects: Pick<Redirects, 'isServedHere'> | null;
   readonly replicaLimits: Pick<ReplicaLimits, 'holds' | 'isReadOnlyFor'>;
@@ -346,7 +346,6 @@ export class Executor implements CommandRunner {
       enqueue(client.transaction, client, reply, request, entry);
     } else {
       this.bindCall(call, client, request, entry);
-      if (client === gate.exempt) call.mustObey = true;
       const outer = clients.executing;
       clients.executing = client;
       this.run(call, entry);

@@ -2,6 +2,7 @@
 
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { KEYS_FROM_MONITOR, NOAUTH, notWhileSubscribed } from '../../protocol/refusals/clients.js';
+import { CROSS_SLOT } from '../../protocol/refusals/cluster.js';
 import { commandNotAllowed, notInTransaction } from '../../protocol/refusals/commands.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import { aofWriteFailed, LOADING, rdbSaveFailed } from '../../protocol/refusals/persistence.js';
@@ -63,8 +64,6 @@ export interface ExclusiveSession {
 export class Gate {
   /** Set by SCRIPT DEBUG SYNC; null without one. */
   session: ExclusiveSession | null = null;
-  /** The test API's client, while it copies data. Its valid requests are never refused, and obeyed as the AOF's are. */
-  exempt: Client | null = null;
 
   private readonly context: ServerContext;
   private readonly parts: GateParts;
@@ -92,7 +91,6 @@ export class Gate {
       return parts.dialectCommands.unknown(request) ?? unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc))
       return parts.dialectCommands.unknown(request) ?? wrongArity(entry.fullName);
-    if (client === this.exempt) return null;
     if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
       return commandNotAllowed(entry.guard);
     }
@@ -104,9 +102,11 @@ export class Gate {
       parts.redirects === null
         ? parts.replicaLimits.redirect(client, demands)
         : parts.redirects.refuse(client, entry, request, demands.isWrite);
-    if (redirected !== null) return redirected;
-    const crossSlot = hasRules && parts.rules.refuseSlots(client, { entry, request });
-    if (crossSlot) return crossSlot;
+    // The rule also reports what a cluster rejects by itself.
+    if (redirected !== null && redirected !== CROSS_SLOT) return redirected;
+    const crossSlot =
+      (hasRules && parts.rules.refuseSlots(client, { entry, request })) || redirected;
+    if (crossSlot !== null) return crossSlot;
     const isLoading = this.isRefusedWhileLoading(demands);
     if (context.busy !== null && !entry.isAllowBusy) return isLoading ? LOADING : context.busy;
     const refused = parts.maxmemory.refuse(client, demands, request);
@@ -136,7 +136,7 @@ export class Gate {
   allowsFastPath(client: Client): boolean {
     const { context, parts } = this;
     if (!client.limits.authenticated || client.options.replyMode !== ReplyMode.on) return false;
-    if (client.subscriptions !== null || client.isMonitor || client === this.exempt) return false;
+    if (client.subscriptions !== null || client.isMonitor) return false;
     if (context.dataset.isLoading || context.busy !== null || this.session !== null) return false;
     if (this.diskRefusal !== null) return false;
     if (parts.pause.scope !== null || parts.expiryPolicy.varies) return false;

@@ -1,10 +1,10 @@
 /** The state of a server at one moment, to which a reset can return. */
-import { latin1 } from '../../protocol/bytes/bytes.js';
 import type { Role } from '../acl/role.js';
 import type { User } from '../acl/user.js';
 import type { Settings } from '../config/config.js';
 import type { Server } from '../server.js';
-import type { InternalClient } from './internal-client.js';
+import { withData } from './direct-access.js';
+import { type RestoreRules, restore } from './restore.js';
 import { Snapshot } from './snapshot.js';
 
 /** @internal */
@@ -23,29 +23,24 @@ export function configurationOf({ acl, context }: Server): Configuration {
 /** @internal */
 export class Checkpoint {
   readonly configuration: Configuration;
-  /** In ms since 1970. */
-  readonly dateMs: number;
-  private readonly data: Snapshot;
+  readonly data: Snapshot;
   private readonly scripts: readonly string[];
 
-  constructor(server: Server, client: InternalClient) {
-    const { clock, keyspace } = server.context;
+  constructor(server: Server) {
     this.configuration = configurationOf(server);
-    this.data = client.unchecked(() => Snapshot.take(client, keyspace.databases.length));
-    this.dateMs = clock.now();
+    this.data = Snapshot.take(server);
     this.scripts = server.scripts.cache.all.map(({ body }) => body);
   }
 
-  /** Adds the data and scripts to a server, without keyspace notifications. Keys get the TTL that they had. */
-  addTo({ context }: Server, client: InternalClient): void {
-    const { clock, config } = context;
+  /** Gives a server the data and the scripts, without keyspace notifications. */
+  restoreTo(server: Server, rules: RestoreRules): void {
+    const { config, isReplica } = server.context;
     const events = config.text('notify-keyspace-events');
     config.set([['notify-keyspace-events', '']]);
-    clock.refresh();
     try {
-      client.unchecked(() => {
-        if (!context.isReplica) this.data.addTo(client, clock.now() - this.dateMs);
-        for (const body of this.scripts) client.run('SCRIPT', 'LOAD', latin1(body));
+      if (!isReplica) restore(server, this.data, rules);
+      withData(server, () => {
+        for (const body of this.scripts) server.scripts.findOrCompile(body, true, true);
       });
     } finally {
       config.set([['notify-keyspace-events', events]]);

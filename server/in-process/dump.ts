@@ -1,7 +1,19 @@
 /** Reads keys as plain values: see plain-values.ts. */
 
-import { storedTypeName } from '../../datatypes/keys/type-names.js';
+import { isUtf8 } from 'node:buffer';
+import { HashValue } from '../../datatypes/hash/value.js';
+import type { Database } from '../../datatypes/keyspace/database.js';
+import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
+import { listsOf } from '../../datatypes/list/value.js';
+import { SetValue } from '../../datatypes/set/value.js';
+import { openSortedSet } from '../../datatypes/sorted-set/value.js';
+import type { Ref } from '../../datatypes/store/arena.js';
+import { NEVER, ValueView } from '../../datatypes/store/entry.js';
+import { dumpValue } from '../../persistence/dump-commands.js';
+import { globMatch } from '../../protocol/bytes/bytes.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
+import type { RequestArgument } from '../../protocol/request-writer.js';
+import { unobserved } from './direct-access.js';
 import type { InternalClient } from './internal-client.js';
 import { JSON_TYPE_NAME, JsonValue, Serialized } from './module-values.js';
 import {
@@ -23,43 +35,76 @@ import {
   SeriesValue,
 } from './series-value.js';
 
+/** Reads a value that has no simpler interface than the implementation of its command. */
+type Peek = (...args: readonly RequestArgument[]) => ReplyValue;
+
 /** Reads the keys that match a glob pattern. Bytes of a name that are not UTF-8 are written as `\xff`. */
-export function dump(client: InternalClient, match: string): PlainData {
-  const keys = client.list('KEYS', match).sort((a, b) => Buffer.compare(a, b));
-  return Object.fromEntries(keys.map((key) => [nameOf(key), dumpKey(client, key)]));
+export function dump(client: InternalClient, database: Database, match: string): PlainData {
+  const { keyspace } = database;
+  const glob = Buffer.from(match);
+  const peek: Peek = (...args) => client.peek(database.id, args);
+  const found: [key: Uint8Array, ref: Ref][] = [];
+  database.keys.forEach((ref) => {
+    const key = keyspace.entries.key(ref);
+    const matches = match === '*' || globMatch(glob, 0, glob.length, key, 0, key.length, false);
+    if (matches && !database.hasExpired(ref) && !keyspace.isHidden(ref)) found.push([key, ref]);
+  });
+  found.sort(([a], [b]) => Buffer.compare(a, b));
+  const entries = found.flatMap(([key, ref]) => {
+    const value = unobserved(keyspace, () => plainValueOf(keyspace, ref, peek));
+    if (value === null) return [];
+    return [[nameOf(key), withExpiry(keyspace, value, keyspace.entries.expireAtMs(ref))]];
+  });
+  return Object.fromEntries(entries);
 }
 
-function dumpKey(client: InternalClient, key: Uint8Array): PlainValue {
-  const value = keyValueOf(client, key);
-  const leftMs = Number(client.run('PTTL', key));
-  return leftMs >= 0 ? new Expiring(value, leftMs) : value;
+function withExpiry<T>({ clock }: Keyspace, value: T, atMs: number | bigint): T | Expiring<T> {
+  return atMs === NEVER ? value : new Expiring(value, Math.max(0, Number(atMs) - clock.now()));
 }
 
-function keyValueOf(client: InternalClient, key: Uint8Array): PlainValue {
-  const type = storedTypeName(client.text('TYPE', key));
+/** Null for a hash whose fields have all expired. */
+function plainValueOf(keyspace: Keyspace, ref: Ref, peek: Peek): PlainValue | null {
+  const { entries } = keyspace;
+  const key = entries.key(ref);
+  const type = keyspace.typeNames[entries.type(ref)] as string;
   switch (type) {
     case 'string':
-      return textOf(client.run('GET', key));
-    case 'list':
-      return client.list('LRANGE', key, 0, -1).map(textOf);
-    case 'set':
-      return new Set(client.list('SMEMBERS', key).map(textOf));
-    case 'zset':
-      return sortedSet(client.list('ZRANGE', key, 0, -1, 'WITHSCORES'));
+      return textIn(entries.view(ref, new ValueView()));
+    case 'list': {
+      const items: DumpedText[] = [];
+      const cursor = listsOf(keyspace).open(ref);
+      for (let at = cursor.moveTo(0); at; at = cursor.next()) items.push(textOf(cursor.copy()));
+      cursor.close();
+      return items;
+    }
+    case 'set': {
+      const members = new Set<DumpedText>();
+      const set = new SetValue(keyspace).open(ref);
+      set.forEach((bytes, start, end) => void members.add(textIn({ bytes, start, end })));
+      return members;
+    }
+    case 'zset': {
+      const scores = new Map<DumpedText, number>();
+      const set = openSortedSet(keyspace, ref);
+      set.walk(0, set.size, false, (bytes, start, end, score) => {
+        scores.set(textIn({ bytes, start, end }), score);
+      });
+      return scores;
+    }
     case 'hash':
-      return hash(client, key);
+      return hashOf(keyspace, ref);
     case 'stream':
-      return streamOf(client, key);
+      return streamOf(peek, key);
     case 'pathhash':
-      return pathHashOf(client, key);
+      return pathHashOf(peek, key);
     case JSON_TYPE_NAME: {
-      const text = client.text('JSON.GET', key);
+      const text = Buffer.from(peek('JSON.GET', key) as Uint8Array).toString();
       return new JsonValue(JSON.parse(text), text);
     }
     case SERIES_TYPE_NAME:
-      return seriesOf(client, key);
+      return seriesOf(peek, key);
     default:
-      return new Serialized(type, client.run('DUMP', key) as Uint8Array);
+      return new Serialized(type, new Uint8Array(dumpValue(keyspace, ref)));
   }
 }
 
@@ -71,31 +116,27 @@ function pairsOf<T>(flat: readonly T[]): [T, T][] {
   ]);
 }
 
-function sortedSet(reply: readonly Uint8Array[]): Map<DumpedText, number> {
-  return new Map(pairsOf(reply).map(([member, score]) => [textOf(member), numberOf(score)]));
-}
-
 function numberOf(score: Uint8Array): number {
   const text = Buffer.from(score).toString();
   if (text === 'inf') return Number.POSITIVE_INFINITY;
   return text === '-inf' ? Number.NEGATIVE_INFINITY : Number(text);
 }
 
-function hash(client: InternalClient, key: Uint8Array): PlainHash {
-  const pairs = pairsOf(client.list('HGETALL', key));
-  const names = pairs.map(([field]) => field);
-  const left = client.runAll(['HPTTL', key, 'FIELDS', names.length, ...names]) as number[];
-  return Object.fromEntries(
-    pairs.map(([field, value], i) => {
-      const text = textOf(value);
-      const leftMs = left[i] ?? -1;
-      return [nameOf(field), leftMs >= 0 ? new Expiring(text, leftMs) : text];
-    }),
-  );
+function hashOf(keyspace: Keyspace, ref: Ref): PlainHash | null {
+  const hash = new HashValue().open(keyspace, ref);
+  const pairs: [field: Uint8Array, value: DumpedText][] = [];
+  hash.forEach(({ bytes, end, start }, value) => {
+    pairs.push([Buffer.from(bytes.subarray(start, end)), textIn(value)]);
+  });
+  const fields = pairs.map(([field, value]) => {
+    const isVolatile = hash.isVolatile && hash.find(field, 0, field.length);
+    return [nameOf(field), withExpiry(keyspace, value, isVolatile ? hash.foundExpireTime : NEVER)];
+  });
+  return fields.length === 0 ? null : Object.fromEntries(fields);
 }
 
-function streamOf(client: InternalClient, key: Uint8Array): Stream {
-  const facts = recordOf(client.run('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0));
+function streamOf(peek: Peek, key: Uint8Array): Stream {
+  const facts = recordOf(peek('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0));
   const entries = (facts.entries as [Uint8Array, Uint8Array[]][]).map(entryOf);
   const lastId = String(textOf(facts['last-generated-id']));
   const maxDeletedId = String(textOf(facts['max-deleted-entry-id']));
@@ -110,16 +151,18 @@ function streamOf(client: InternalClient, key: Uint8Array): Stream {
   return new Stream(entries, state);
 }
 
-function pathHashOf(client: InternalClient, key: Uint8Array): PathHash {
-  const reply = client.run('PHPATHSCAN', key, 0, 'COUNT', Number.MAX_SAFE_INTEGER);
+function pathHashOf(peek: Peek, key: Uint8Array): PathHash {
+  const reply = peek('PHPATHSCAN', key, 0, 'COUNT', Number.MAX_SAFE_INTEGER);
   const [, paths] = reply as [Uint8Array, Uint8Array[]];
   return new PathHash(
-    new Map(paths.map((path) => [textOf(path), fieldsOf(client.list('PHGETALL', key, path))])),
+    new Map(
+      paths.map((path) => [textOf(path), fieldsOf(peek('PHGETALL', key, path) as Uint8Array[])]),
+    ),
   );
 }
 
-function seriesOf(client: InternalClient, key: Uint8Array): SeriesValue {
-  const info = Object.fromEntries(pairsOf(client.run('TS.INFO', key) as ReplyValue[]));
+function seriesOf(peek: Peek, key: Uint8Array): SeriesValue {
+  const info = Object.fromEntries(pairsOf(peek('TS.INFO', key) as ReplyValue[]));
   const rules = (info.rules as [Uint8Array, number, string, number][]).map(
     ([to, bucketMs, name, alignMs]) => [
       nameOf(to),
@@ -139,7 +182,7 @@ function seriesOf(client: InternalClient, key: Uint8Array): SeriesValue {
     ([name, value]) =>
       JSON.stringify(value) !== JSON.stringify(SERIES_DEFAULTS[name as keyof SeriesOptions]),
   );
-  const rows = client.run('TS.RANGE', key, '-', '+') as [number, string][];
+  const rows = peek('TS.RANGE', key, '-', '+') as [number, string][];
   return new SeriesValue(
     Array.from(rows, ([time, value]) => [time, Number(value)]),
     Object.fromEntries(options),
@@ -179,11 +222,14 @@ function recordOf(reply: ReplyValue): Record<string, ReplyValue> {
   return Object.fromEntries(pairs.map(([name, value]) => [nameOf(name), value]));
 }
 
-/** Decodes bytes that are valid UTF-8, and returns others as they are. */
+/** Decodes bytes that are valid UTF-8, and copies others. */
 function textOf(value: ReplyValue | undefined): DumpedText {
   const bytes = value as Uint8Array;
-  const text = Buffer.from(bytes).toString();
-  return Buffer.from(text).equals(bytes) ? text : bytes;
+  return isUtf8(bytes) ? Buffer.from(bytes).toString() : new Uint8Array(bytes);
+}
+
+function textIn({ bytes, end, start }: Pick<ValueView, 'bytes' | 'end' | 'start'>): DumpedText {
+  return textOf(bytes.subarray(start, end));
 }
 
 /** Decodes UTF-8, or writes each byte that is not ASCII as `\xff`. */

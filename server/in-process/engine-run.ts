@@ -1,15 +1,80 @@
-/** The state of an in-process server that lasts from one startup until it stops. A restart replaces it. */
+/** One engine of an in-process server, from its startup until it stops. A restart replaces it. */
+import type { Clock } from '../../datatypes/clock.js';
+import { traceOf } from '../../protocol/thrown.js';
+import { CommandTable } from '../command-table/table.js';
+import { makeDirectory } from '../config/given-settings.js';
+import { StartupFailure } from '../context/failures.js';
+import { SystemNetwork } from '../context/network.js';
 import { SocketTransport } from '../network/socket-transport.js';
-import type { Server } from '../server.js';
+import { Server } from '../server.js';
+import { applyPlan, type StartupPlan } from '../startup/plan.js';
+import { Tls } from '../tls/tls.js';
 import { Checkpoint, configurationOf } from './checkpoint.js';
 import { Loopback } from './connection/loopback.js';
+import type { GuardedDisk } from './guarded-disk.js';
 import { InternalClient } from './internal-client.js';
 import type { Stopped } from './method-options.js';
+import type { LocalNetwork } from './network/local-network.js';
+import type { NetworkMember } from './network/member.js';
+import { ServerNetwork } from './network/server-network.js';
 import { type InitialState, type ResetOptions, reset } from './reset.js';
-import { Snapshot } from './snapshot.js';
-import type { Storage } from './storage.js';
+import { type Capacity, capacityOf } from './snapshot.js';
+import { Storage } from './storage.js';
 import { Survivors } from './survivors.js';
 import { TestConnection } from './test-connection.js';
+import type { Warnings } from './warnings.js';
+
+/** What all engines of one server are made from. @internal */
+export interface EngineSetup {
+  readonly plan: StartupPlan;
+  readonly clock: Clock;
+  readonly network: LocalNetwork;
+  /** Whether other servers have the same `dir`, although it is given. */
+  readonly sharesDir?: boolean;
+}
+
+interface EngineParts {
+  readonly member: NetworkMember;
+  readonly log: Warnings;
+  readonly disk: GuardedDisk;
+  readonly seed: number | undefined;
+  /** Called for SHUTDOWN, and after an error that would end the standalone server. */
+  readonly exit: (code: number) => void;
+}
+
+function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: EngineParts): Server {
+  const { disk, exit, log, member, seed } = parts;
+  const config = plan.config.copy();
+  const hasDir = plan.parameters.includes('dir');
+  if (hasDir) makeDirectory(config.path('dir'));
+  if (sharesDir || !hasDir) config.sharedDir = config.values.dir;
+  log.output = plan.openLog?.(config) ?? null;
+  const system = new SystemNetwork(new Tls(config, clock, log), config.values);
+  const engine = new Server({
+    config,
+    clock,
+    disk,
+    seed,
+    log,
+    process: { exit, roleChanged() {} },
+    network: new ServerNetwork(network, member, system),
+    commands: new CommandTable(plan.commands),
+  });
+  if (log.output === null) {
+    engine.modules.onFault = (name, error) =>
+      process.stderr.write(`valkey-ts: module '${name}' failed: ${traceOf(error)}\n`);
+  }
+  try {
+    applyPlan(engine, plan);
+  } catch (error) {
+    void engine.close();
+    if (!(error instanceof StartupFailure)) throw error;
+    for (const line of error.logLines) log.output?.warning(line);
+    throw log.output === null ? error.cause : error;
+  }
+  member.engine = engine;
+  return engine;
+}
 
 /** @internal */
 export class EngineRun {
@@ -17,19 +82,24 @@ export class EngineRun {
   readonly storage: Storage;
   readonly testConnection: TestConnection;
   readonly survivors: Survivors;
-  readonly stopped: Promise<Stopped>;
+  /** The data that the next engine can take. This one may have loaded more modules since. */
+  readonly capacity: Capacity;
+  stopped: Promise<Stopped>;
   private readonly initial: Omit<InitialState, 'data'>;
   private resolveStopped: (stopped: Stopped) => void = () => {};
   private internal: InternalClient | null = null;
   private closing: Promise<void> | null = null;
 
-  constructor(engine: Server, storage: Storage, seed: number | undefined) {
+  /** @throws {TypeError | RangeError} When a module or a rule is invalid. */
+  constructor(setup: EngineSetup, parts: EngineParts) {
+    const engine = makeEngine(setup, parts);
     this.engine = engine;
     this.stopped = new Promise((resolve) => {
       this.resolveStopped = resolve;
     });
-    this.storage = storage;
-    this.initial = { seed, configuration: configurationOf(engine) };
+    this.storage = new Storage(engine, parts.log, parts.disk);
+    this.capacity = capacityOf(engine);
+    this.initial = { seed: parts.seed, configuration: configurationOf(engine) };
     this.testConnection = new TestConnection(engine);
     this.survivors = new Survivors(engine, () => this.internalClient);
   }
@@ -39,55 +109,15 @@ export class EngineRun {
     return this.internal;
   }
 
-  inDatabase<T>(db: number | undefined, work: (client: InternalClient) => T): T {
-    const { internalClient } = this;
-    internalClient.select(db ?? 0);
-    try {
-      return work(internalClient);
-    } finally {
-      internalClient.select(0);
-    }
-  }
-
-  snapshot(): Snapshot {
-    const databases = this.engine.context.keyspace.databases.length;
-    return this.unrestricted((client) => Snapshot.take(client, databases));
-  }
-
-  replaceData(snapshot: Snapshot): void {
-    const { aof, commands, context } = this.engine;
-    const { config } = context;
-    const restore = () => this.unrestricted((client) => snapshot.restoreTo(client));
-    const savePoints = config.text('save');
-    // With save points, the flush would leave an empty RDB file until the next save.
-    config.override('save', '');
-    try {
-      // The next startup could not replay a renamed command under its original name.
-      if (commands.hasRenamed) aof.rewriteAfter(restore);
-      else restore();
-    } finally {
-      config.override('save', savePoints);
-    }
-  }
-
-  /** For copying data, whatever the server's role, limits and `rename-command` directives are. */
-  private unrestricted<T>(work: (client: InternalClient) => T): T {
-    const { engine, internalClient: client } = this;
-    return engine.commands.withOriginalNames(() => client.unchecked(() => work(client)));
-  }
-
-  checkpoint(): Checkpoint {
-    return new Checkpoint(this.engine, this.internalClient);
-  }
-
+  /** Adds the data and scripts of another server, and the settings that its clients have changed. */
   absorb(other: EngineRun): void {
-    const checkpoint = other.checkpoint();
+    const checkpoint = new Checkpoint(other.engine);
     const initial = other.initial.configuration.settings;
     const changed = [...checkpoint.configuration.settings].filter(
       ([name, setting]) => initial.get(name) !== setting,
     );
     this.engine.context.config.merge(changed);
-    checkpoint.addTo(this.engine, this.internalClient);
+    checkpoint.restoreTo(this.engine, { expiry: 'ttls', adds: true });
   }
 
   reset(state: Partial<InitialState>, options: ResetOptions): void {
@@ -118,7 +148,7 @@ export class EngineRun {
 
   /** Closes the engine without saving. */
   stop(why: Stopped): Promise<void> {
-    this.storage.release();
+    this.storage.release(why.reason === 'restart');
     this.closing ??= this.engine.close().then(() => {
       this.testConnection.close();
       this.resolveStopped(why);

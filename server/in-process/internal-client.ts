@@ -4,14 +4,22 @@
  */
 
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { type AuxiliaryRequest, ModuleFormats } from '../../persistence/values/module.js';
-import { isBytes } from '../../protocol/checks.js';
+import { Refusal } from '../../protocol/refusals/refusal.js';
+import { ReplyWriter } from '../../protocol/reply.js';
 import { Decoder, type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
-import { encodeRequest, type RequestArgument } from '../../protocol/request-writer.js';
+import { Request } from '../../protocol/request.js';
+import {
+  encodeRequest,
+  type RequestArgument,
+  RequestWriter,
+} from '../../protocol/request-writer.js';
 import { ProcessTransport } from '../clients/process-transport.js';
 import { Client, INTERNAL_CLIENT_ID } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
+import type { CommandEntry } from '../command-table/table.js';
+import { unknownCommandOf } from '../command-table/unknown-command.js';
 import type { Server } from '../server.js';
+import { checkIdle, unobserved } from './direct-access.js';
 
 export class InternalClient extends ProcessTransport {
   readonly isInternal = true;
@@ -43,11 +51,6 @@ export class InternalClient extends ProcessTransport {
     return this.server.context.keyspace.typeNames;
   }
 
-  /** The requests that make the data of modules anew that is in no key, such as search indexes. */
-  get auxiliaryRequests(): AuxiliaryRequest[] {
-    return this.server.context.keyspace.singleton(ModuleFormats).auxiliaryRequests();
-  }
-
   /** Selects a database, by number, for the next commands. */
   select(db: number): void {
     this.client.db = databaseOf(this.server, db);
@@ -65,9 +68,7 @@ export class InternalClient extends ProcessTransport {
 
   /** Like `run`, for any number of arguments: a JavaScript call can pass only about 100,000. */
   runAll(args: readonly RequestArgument[]): ReplyValue {
-    if (this.server.turns.isServing) {
-      throw new Error('Cannot reach the data now: a command is being run');
-    }
+    checkIdle(this.server);
     const request = encodeRequest(args);
     const wasOpen = !this.server.clients.isClosed;
     this.server.turns.receive(this.client, request, request.length);
@@ -85,40 +86,49 @@ export class InternalClient extends ProcessTransport {
   }
 
   /**
-   * Runs `work` while nothing refuses this client's commands: neither the server's role, nor its slots, nor limits
-   * such as `maxmemory`. For copying data that exists already.
+   * Like `runAll`, for a command that only reads. It calls the command's implementation directly, so nothing rejects it,
+   * and it leaves no trace: not in idle times, statistics or MONITOR. The clock is not read anew.
    */
-  unchecked<T>(work: () => T): T {
-    const { gate } = this.server;
-    const before = gate.exempt;
-    gate.exempt = this.client;
+  peek(db: number, args: readonly RequestArgument[]): ReplyValue {
+    const { server } = this;
+    const { arena, keyspace } = server.context;
+    const reply = new ReplyWriter(arena);
+    const client = createInternalClient(server, this);
+    client.options.noTouch = true;
+    const call = server.makeCall(client, reply);
+    call.request = new RequestWriter().write(args);
+    call.db = databaseOf(server, db);
+    call.entry = server.commands.resolve(call.request) ?? null;
+    checkIdle(server);
     try {
-      return work();
+      const { command } = call.entry ?? {};
+      if (command === undefined) throw unknownCommandOf(call.request);
+      unobserved(keyspace, () => command.run(call));
+      reply.flush(this);
+    } catch (error) {
+      reply.discard();
+      throw error instanceof Refusal ? new ReplyError(error.message) : error;
     } finally {
-      gate.exempt = before;
+      keyspace.forgetHashes();
     }
+    if (this.reply instanceof ReplyError) throw this.reply;
+    return this.reply as ReplyValue;
   }
 
-  /** Like `runAll`, unchecked, and without effect on the idle time or frequency of keys. For reading. */
-  peek(args: readonly RequestArgument[]): ReplyValue {
-    const { options } = this.client;
-    options.noTouch = true;
-    try {
-      return this.unchecked(() => this.runAll(args));
-    } finally {
-      options.noTouch = false;
-    }
+  /** @throws {Refusal} When the server would reject this request, because of its role or a limit. */
+  check(args: readonly RequestArgument[]): void {
+    const { commands, gate } = this.server;
+    const request = new RequestWriter().write(args);
+    const refused = gate.refuse(this.client, commands.resolve(request), request);
+    if (refused !== null) throw refused;
   }
 
-  /** Like `run`, for a reply that is text. */
-  text(...args: readonly RequestArgument[]): string {
-    const value = this.runAll(args);
-    return isBytes(value) ? Buffer.from(value).toString() : String(value);
-  }
-
-  /** Like `run`, for a reply that is an array of strings; returns them as bytes. */
-  list(...args: readonly RequestArgument[]): Uint8Array[] {
-    return this.runAll(args) as Uint8Array[];
+  /** @throws {Refusal} When a cluster node would not accept a write to this key. */
+  checkSlot(key: Uint8Array): void {
+    const { commands, redirects } = this.server;
+    const entry = commands.named('del') as CommandEntry;
+    const refused = redirects?.refuse(this.client, entry, Request.of(['DEL', key]), true);
+    if (refused) throw refused;
   }
 
   send(bytes: Uint8Array, start?: number, end?: number): boolean {

@@ -2,6 +2,7 @@
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { DEFAULT_USER, type User } from '../acl/user.js';
 import type { Server } from '../server.js';
+import type { StartupPlan } from '../startup/plan.js';
 
 /** As byte strings. An empty user is the default user; with an empty password, no AUTH is sent. */
 export interface AuthArguments {
@@ -12,7 +13,7 @@ export interface AuthArguments {
 /** A `ValkeyServer`, as far as logins are concerned. */
 export interface ServerWithUsers {
   readonly engine: Server;
-  readonly setup: { readonly users?: Readonly<Record<string, string>> | undefined };
+  readonly plan: StartupPlan;
 }
 
 /** A user with `nopass` takes any password, but AUTH needs one. */
@@ -37,9 +38,9 @@ export function findLogin(
   });
 }
 
-function knownLogins({ engine, setup }: ServerWithUsers): AuthArguments[] {
+function knownLogins({ engine, plan }: ServerWithUsers): AuthArguments[] {
   const { primaryauth, primaryuser, requirepass } = engine.context.config.values;
-  const given = Object.entries(setup.users ?? {}).flatMap(([user, rules]) =>
+  const given = Object.entries(plan.users).flatMap(([user, rules]) =>
     rules
       .split(' ')
       .filter((rule) => rule.startsWith('>'))

@@ -1,26 +1,20 @@
 /** The options of `createServer`, `createCluster` and `createSentinel`, and their checks. */
 
 import type { Clock } from '../../datatypes/clock.js';
-import { SystemRandom } from '../../datatypes/random.js';
 import {
   A_FUNCTION,
   A_NUMBER,
   A_STRING,
   AN_ARRAY,
   AN_OBJECT,
-  check,
-  checkOptions,
   eitherOf,
   isPlainObject,
-  type Requirement,
   type Requirements,
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../protocol/checks.js';
-import { type Emulate, impliesModules } from '../config/parameters/emulate.js';
-import { isHttpUrl } from '../redirect/address.js';
+import type { Emulate } from '../config/parameters/emulate.js';
 import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from './data-options.js';
-import { givenValue } from './engine.js';
 import { LocalNetwork } from './network/local-network.js';
 import type { PlainData } from './plain-values.js';
 import { ValkeyServer } from './valkey-server.js';
@@ -168,46 +162,6 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
   rest: { ...eitherOf(TRUE_OR_FALSE, AN_OBJECT), isSecret: true },
   recordCommands: TRUE_OR_FALSE,
   onWarning: A_FUNCTION,
-};
-
-/** The value of `emulate` for a new server. One from `config` is validated with the other parameters. @internal */
-export function emulateOf({ config, emulate, replicaOf }: ServerOptions): Emulate {
-  const given =
-    emulate ?? givenValue(config, 'emulate') ?? replicaOf?.engine.context.config.values.emulate;
-  if (given !== undefined) return String(given) as Emulate;
-  const fallback = process.env.VALKEY_TS_EMULATE || 'valkey';
-  check('start server', 'VALKEY_TS_EMULATE', SERVER_OPTIONS.emulate, fallback);
-  return fallback as Emulate;
-}
-
-/**
- * Expands the option `rest` into the settings of its port, the parameters with its token among them, and JSON, which
- * Upstash has. Any page may use the port, as happy-dom's `fetch` acts for one.
- *
- * @internal
- */
-export function withRest(options: ServerOptions, emulate: string | undefined) {
-  const { addresses, config, modules = [], rest = [addresses].flat().some(isHttpUrl) } = options;
-  if (!rest) return { rest: undefined };
-  const given = rest === true ? {} : rest;
-  checkOptions('start server', given, { port: SERVER_OPTIONS.port, token: A_TOKEN });
-  const { port = 0, token = new SystemRandom().hex(32) } = given;
-  const tokens = `${token} default ${config?.['rest-token'] ?? ''}`.trim();
-  const hasOrigins = config?.['http-origins'] !== undefined;
-  const hasJson =
-    impliesModules(emulate) || modules.some((one) => one === 'json' || Object(one).name === 'json');
-  return {
-    rest: { port, token, takesAnyToken: given.token === undefined && !config?.['rest-token'] },
-    config: { ...(!hasOrigins && { 'rest-origins': '*' }), ...config, 'rest-token': tokens },
-    modules: hasJson ? modules : [...modules, 'json' as const],
-  };
-}
-
-const A_TOKEN: Requirement = {
-  what: 'a string without blanks',
-  fits: (value) => typeof value === 'string' && /^\S+$/.test(value),
-  type: 'string',
-  isSecret: true,
 };
 
 const { addresses, clock, config, data, emulate, recordCommands, seed, tls, users } =

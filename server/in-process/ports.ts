@@ -74,9 +74,8 @@ export class Ports {
     });
   }
 
-  /** After a restart: listens where the engine before it did. */
-  async reopen(): Promise<void> {
-    await this.open(this.bound);
+  /** After a restart: the addresses that led to the server do so again. */
+  reclaim(): void {
     this.claimed.open();
   }
 

@@ -1,21 +1,17 @@
 /** Replicas in a test's process. They are in sync from the start, and tell when they are again. */
 import type { Endpoint } from '../context/listen.js';
 import type { Server } from '../server.js';
-import { type GivenConfig, givenValue } from './engine.js';
 import { findLogin, type ServerWithUsers } from './login.js';
 import type { LocalNetwork } from './network/local-network.js';
-import type { Snapshot } from './snapshot.js';
+import { restore } from './restore.js';
+import { Snapshot } from './snapshot.js';
 import { DEFAULT_LIMIT_MS, waitUntil } from './wait.js';
 import type { Warnings } from './warnings.js';
 
 /** A `ValkeyServer`, as far as replicas are concerned. */
 export interface ReplicatingServer extends ServerWithUsers {
-  readonly setup: ServerWithUsers['setup'] & { readonly config?: GivenConfig | undefined };
   readonly network: LocalNetwork;
   readonly warnings: Warnings;
-  snapshot(): Snapshot;
-  /** As `restore`, whatever the server's role and limits are. */
-  replaceData(snapshot: Snapshot): void;
 }
 
 /** What a replica sends to its primary. */
@@ -37,8 +33,9 @@ export function followFromStart(replica: ReplicatingServer, primary: Replicating
         'Add one to `users`, or set primaryuser and primaryauth in `config`',
     );
   }
+  const snapshot = Snapshot.take(primary.engine);
   const position = primary.engine.replication.positionForReplica();
-  replica.replaceData(primary.snapshot());
+  restore(replica.engine, snapshot, { expiry: 'unchanged' });
   const { primaryLink } = replica.engine;
   primaryLink.setPrimary(address);
   primaryLink.resume({ ...position, database: primary.engine.primaryStream.database });
@@ -59,7 +56,7 @@ export function replicationAddress(server: ReplicatingServer, peer: Server): End
  * @returns False if the primary wants a password, and none is known.
  */
 export function setLogin(replica: ReplicatingServer, primary: ReplicatingServer): boolean {
-  if (givenValue(replica.setup.config, 'primaryauth') !== undefined) return true;
+  if (replica.plan.parameters.includes('primaryauth')) return true;
   const login = findLogin(primary, REPLICA_COMMANDS);
   if (login === undefined) return false;
   const { config } = replica.engine.context;

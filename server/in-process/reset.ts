@@ -7,6 +7,7 @@ import type { Checkpoint, Configuration } from './checkpoint.js';
 import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
 import type { PlainData } from './plain-values.js';
+import { flush } from './restore.js';
 import type { Survivors } from './survivors.js';
 
 /** The state that a reset leads to: that of the server's options, unless there is a checkpoint. @internal */
@@ -38,12 +39,6 @@ const CLEARING_COMMANDS = [
   ['latency|reset', 'LATENCY', 'RESET'],
 ] as const;
 
-/** Deletes all keys and functions. A Sentinel has neither. @internal */
-export function flush(client: InternalClient): void {
-  if (client.hasCommand('flushall')) client.run('FLUSHALL', 'SYNC');
-  if (client.hasCommand('function|flush')) client.run('FUNCTION', 'FLUSH', 'SYNC');
-}
-
 /** @internal */
 export function reset(
   server: Server,
@@ -64,18 +59,18 @@ export function reset(
   server.accounts.replaceAll({ roles, users: users.map((user) => user.copy()) });
   for (const { state } of server.modules.loaded) state.peer?.reset();
   // A replica of a cluster keeps its role: its primary sends it the flush.
-  if (!isReplica) internalClient.unchecked(() => flush(internalClient));
+  if (!isReplica && checkpoint === undefined) flush(server);
   for (const [name, ...request] of CLEARING_COMMANDS) {
     if (internalClient.hasCommand(name)) internalClient.run(...request);
   }
-  keyspace.lazyFree.drain();
   if (clock instanceof ManualClock) {
     if (checkpoint === undefined) clock.reset();
-    else clock.resetTo(checkpoint.dateMs);
+    else clock.resetTo(checkpoint.data.dateMs);
   }
   if (initial.seed !== undefined) random.reseed(initial.seed);
   if (checkpoint === undefined) load(internalClient, initial.data);
-  else checkpoint.addTo(server, internalClient);
+  else checkpoint.restoreTo(server, { expiry: 'ttls' });
+  keyspace.lazyFree.drain();
   survivors.honor(memories);
   resume();
   server.resetStats();

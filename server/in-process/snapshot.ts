@@ -1,75 +1,89 @@
-/** A copy of all data of a server, kept in memory. */
-import type { AuxiliaryRequest } from '../../persistence/values/module.js';
-import type { InternalClient } from './internal-client.js';
+/** A copy of all data of a server, kept in memory as an RDB file. restore.ts loads it. */
+import { expiredBefore } from '../../datatypes/clock.js';
+import type { Database } from '../../datatypes/keyspace/database.js';
+import { countVisibleKeys } from '../../datatypes/keyspace/slot-keys.js';
+import { ModuleFormats } from '../../persistence/values/module.js';
+import { writeCopy } from '../persistence/copy-data.js';
+import type { Server } from '../server.js';
+import { withData } from './direct-access.js';
 
-interface SavedKey {
-  readonly db: number;
-  readonly key: Uint8Array;
-  /** The reply of DUMP. */
-  readonly payload: Uint8Array;
-  /** ms since 1970; 0 for never. */
-  readonly expireAtMs: number;
+/** What a dataset needs of a server, or what a server provides. @internal */
+export interface Capacity {
+  /** How many, counted from database 0. */
+  readonly databases: number;
+  /** The names of types, and of the modules' data that belongs to no key. */
+  readonly formats: readonly string[];
 }
 
-/** A snapshot can be restored any number of times, into any server. */
+/** A snapshot can be restored any number of times, into any server that has its databases and modules. */
 export class Snapshot {
-  private readonly keys: readonly SavedKey[];
-  /** The reply of FUNCTION DUMP; null when the server does not have this command. */
-  private readonly functions: Uint8Array | null;
-  private readonly auxiliaryRequests: readonly AuxiliaryRequest[];
-
-  private constructor(
-    keys: readonly SavedKey[],
-    functions: Uint8Array | null,
-    auxiliaryRequests: readonly AuxiliaryRequest[],
-  ) {
-    this.auxiliaryRequests = auxiliaryRequests;
-    this.keys = keys;
-    this.functions = functions;
-  }
-
-  /** Copies the current data. @param databases - Number of databases. @internal */
-  static take(client: InternalClient, databases: number): Snapshot {
-    const keys: SavedKey[] = [];
-    for (let db = 0; db < databases && client.hasCommand('keys'); db++) {
-      client.select(db);
-      for (const key of client.list('KEYS', '*')) {
-        const payload = client.run('DUMP', key) as Uint8Array;
-        const expireAtMs = Math.max(0, Number(client.run('PEXPIRETIME', key)));
-        keys.push({ db, key, payload, expireAtMs });
-      }
-    }
-    client.select(0);
-    const functions = client.hasCommand('function|dump') ? client.run('FUNCTION', 'DUMP') : null;
-    return new Snapshot(keys, functions as Uint8Array | null, client.auxiliaryRequests);
-  }
-
   /** Number of keys. */
-  get size(): number {
-    return this.keys.length;
+  readonly size: number;
+  /** @internal */
+  readonly rdb: readonly Uint8Array[];
+  /** @internal */
+  readonly needs: Capacity;
+  /** When it was taken, in ms since 1970. @internal */
+  readonly dateMs: number;
+  /** The RDB file also has keys that had expired, but were not deleted yet. @internal */
+  readonly expiredBeforeMs: number;
+
+  private constructor(server: Server) {
+    const { clock, keyspace } = server.context;
+    this.dateMs = clock.now();
+    this.expiredBeforeMs = expiredBefore(clock);
+    this.size = keyspace.databases.reduce((sum, database) => sum + countKeys(database), 0);
+    this.needs = needsOf(server);
+    this.rdb = writeCopy(server);
   }
 
-  /** Replaces all data of a server. Keys that have expired since the snapshot are not restored. @internal */
-  restoreTo(client: InternalClient): void {
-    if (client.hasCommand('flushall')) client.run('FLUSHALL', 'SYNC');
-    if (this.functions !== null) client.run('FUNCTION', 'FLUSH', 'SYNC');
-    this.addTo(client, 0);
+  /** @throws {Error} While the server has only a part of its data. @internal */
+  static take(server: Server): Snapshot {
+    if (server.context.dataset.isLoading)
+      throw new Error('Cannot copy the data: the server has not finished loading it');
+    return withData(server, () => new Snapshot(server));
   }
+}
 
-  /** Adds the data to that of a server. @param laterMs - How much later the keys are to expire. @internal */
-  addTo(client: InternalClient, laterMs: number): void {
-    if (this.functions !== null) client.run('FUNCTION', 'RESTORE', this.functions, 'REPLACE');
-    let selected = 0;
-    for (const { database, words } of this.auxiliaryRequests) {
-      client.select(database);
-      selected = database;
-      client.unchecked(() => client.runAll(words));
-    }
-    for (const { db, key, payload, expireAtMs } of this.keys) {
-      if (db !== selected) client.select(db);
-      selected = db;
-      client.run('RESTORE', key, expireAtMs && expireAtMs + laterMs, payload, 'REPLACE', 'ABSTTL');
-    }
-    if (selected !== 0) client.select(0);
+function countKeys(database: Database): number {
+  let count = countVisibleKeys(database);
+  database.expires.forEach((ref) => {
+    if (database.hasExpired(ref) && !database.keyspace.isHidden(ref)) count--;
+  });
+  return count;
+}
+
+/** @internal */
+export function needsOf({ context: { keyspace } }: Server): Capacity {
+  const formats = keyspace.singleton(ModuleFormats);
+  const used = keyspace.databases.filter(({ keys }) => keys.size > 0);
+  const types = keyspace.typeNames.filter((_, type) => used.some((one) => one.keysOfType[type]));
+  const last = formats
+    .auxiliaryRequests()
+    .reduce((highest, { database }) => Math.max(highest, database), used.at(-1)?.id ?? -1);
+  return { databases: last + 1, formats: [...types, ...formats.sectionsByName().keys()] };
+}
+
+/** @internal */
+export function capacityOf({ context: { keyspace }, sentinel }: Server): Capacity {
+  const auxiliaries = [...keyspace.singleton(ModuleFormats).auxiliaries].map(({ name }) => name);
+  return {
+    databases: sentinel === null ? keyspace.databases.length : 0,
+    formats: [...keyspace.typeNames, ...auxiliaries],
+  };
+}
+
+/** @throws {RangeError} When the data does not fit. @internal */
+export function checkFit(action: string, needs: Capacity, { databases, formats }: Capacity): void {
+  const missing = needs.formats.filter((name) => !formats.includes(name));
+  if (missing.length > 0) {
+    throw new RangeError(
+      `Cannot ${action}: the server's options load no module for ${missing.join(', ')}. Start it with the option \`modules\``,
+    );
+  }
+  if (needs.databases > databases) {
+    throw new RangeError(
+      `Cannot ${action}: database ${needs.databases - 1} is in use, but the server has ${databases} databases`,
+    );
   }
 }

@@ -17,6 +17,8 @@ export class Storage {
   private atStartup = { dirty: 0, saveCount: 0 };
   /** A server that has not loaded its files must not replace them with a final save. */
   private isOwner = false;
+  /** Whether it was the owner until a restart stopped it. */
+  private awaitsRestart = false;
   /** Whether `saveAndStop` has begun the shutdown that is in progress. */
   isSaving = false;
   private saving: Promise<void> | null = null;
@@ -79,24 +81,39 @@ export class Storage {
   }
 
   /** Call it when the server has stopped. */
-  release(): void {
+  release(isRestart: boolean): void {
     this.onStop();
     if (!this.isOwner) return;
+    this.awaitsRestart = isRestart;
     this.isOwner = false;
     process.off('exit', this.saveAtExit);
     process.setMaxListeners(Math.max(0, process.getMaxListeners() - 1));
   }
 
+  /** The server is closed. If a restart has stopped this engine, no other has its data. @throws {Error} */
+  endRestart(saves: boolean): void {
+    const { context, rdbSave } = this.engine;
+    const isWanted = saves && this.awaitsRestart && context.config.values.save.length > 0;
+    this.awaitsRestart = false;
+    if (!isWanted || !this.isWhole || this.yieldsFile()) return;
+    const isSaved = rdbSave.save();
+    // That releases the lock of the file again.
+    rdbSave.stop();
+    if (isSaved) return;
+    const message = `Cannot save the data: ${this.warnings.last}`;
+    throw failure('ERR_VALKEY_SAVE', message, rdbSave.lastFailure);
+  }
+
+  private get isWhole(): boolean {
+    const { dataset, effects } = this.engine.context;
+    const isPartial = dataset.isLoading || dataset.isAsyncLoading || dataset.isDropped;
+    return !isPartial && !effects.isMidTransaction;
+  }
+
   private readonly saveAtExit = (): void => {
     const { aof, context, rdbSave } = this.engine;
     const { config, dataset, effects } = context;
-    const isWhole = !(
-      effects.isMidTransaction ||
-      dataset.isLoading ||
-      dataset.isAsyncLoading ||
-      dataset.isDropped
-    );
-    if (!isWhole || !this.mustSave) return;
+    if (!this.isWhole || !this.mustSave) return;
     rdbSave.removeUnfinished();
     // Nothing asynchronous runs any more, such as `process.emitWarning`.
     if (this.warnings.output === null)

@@ -149,21 +149,10 @@ export class Survivors {
   /** The timestamp in the ID of a stream's last entry; 0 if it has none that a clock could have generated. */
   private lastMs(db: number, key: string): number {
     const client = this.internalClient();
-    client.select(db);
-    try {
-      if (client.peek(['TYPE', latin1(key)]) !== 'stream') return 0;
-      const [last] = client.peek([
-        'XREVRANGE',
-        latin1(key),
-        '+',
-        '-',
-        'COUNT',
-        1,
-      ]) as ReplyValue[][];
-      const ms = Number.parseInt(Buffer.from((last?.[0] ?? []) as Uint8Array).toString(), 10);
-      return Number.isSafeInteger(ms) ? ms : 0;
-    } finally {
-      client.select(0);
-    }
+    if (client.peek(db, ['TYPE', latin1(key)]) !== 'stream') return 0;
+    const request = ['XREVRANGE', latin1(key), '+', '-', 'COUNT', 1];
+    const [last] = client.peek(db, request) as ReplyValue[][];
+    const ms = Number.parseInt(Buffer.from((last?.[0] ?? []) as Uint8Array).toString(), 10);
+    return Number.isSafeInteger(ms) ? ms : 0;
   }
 }

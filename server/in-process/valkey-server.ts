@@ -1,8 +1,8 @@
 /** The package's main class: a server inside this process. */
 
 import type { Clock } from '../../datatypes/clock.js';
-import { queueMicrotask } from '../../datatypes/event-loop.js';
-import { TimersClock } from '../../datatypes/timers-clock.js';
+import type { Database } from '../../datatypes/keyspace/database.js';
+import { NONE } from '../../datatypes/store/arena.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import {
   A_DURATION,
@@ -21,7 +21,6 @@ import type { RequestArgument } from '../../protocol/request-writer.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { ParameterName } from '../config/parameters/table.js';
-import { persists } from '../persistence/scratch-file.js';
 import {
   type Address,
   addressKey,
@@ -30,22 +29,19 @@ import {
   readAddress,
 } from '../redirect/address.js';
 import { connectError } from '../redirect/connect-error.js';
-import { currentRun } from '../redirect/inheritance.js';
-import { reportServer } from '../redirect/run-directory.js';
 import type { Server } from '../server.js';
+import type { StartupPlan } from '../startup/plan.js';
 import type { Checkpoint } from './checkpoint.js';
 import { CommandHistory } from './command-history.js';
 import { claims, leaveAddress } from './connection/claimed-addresses.js';
 import { EngineStream } from './connection/engine-stream.js';
-import { testFile } from './connection/test-file.js';
 import { type CommandDefinition, type CommandFunction, defineCommand } from './define-command.js';
+import { withData } from './direct-access.js';
 import { dump } from './dump.js';
-import { type EngineOptions, givenValue, makeEngine, textOfSetting } from './engine.js';
-import { EngineRun } from './engine-run.js';
+import type { EngineRun } from './engine-run.js';
 import type { Faults } from './faults.js';
-import { GuardedDisk } from './guarded-disk.js';
 import { Interception, type ServerEvents } from './interception.js';
-import type { InternalClient } from './internal-client.js';
+import { Lifetime, type LifetimeSetup } from './lifetime.js';
 import { load } from './load.js';
 import type { LocalClient } from './local-client.js';
 import { connectAs, LocalConnection } from './local-connection.js';
@@ -58,28 +54,24 @@ import type {
   SyncOptions,
 } from './method-options.js';
 import type { LocalNetwork } from './network/local-network.js';
-import type { NetworkMember } from './network/member.js';
 import type { PlainData } from './plain-values.js';
-import { type PortOptions, Ports } from './ports.js';
+import { Ports } from './ports.js';
 import { followFromStart, inSync, resync } from './replica.js';
 import { type Reported, type ReportOptions, writeReport } from './report/report.js';
-import { flush, type InitialState, RESET_OPTIONS, type ResetOptions } from './reset.js';
+import { type InitialState, RESET_OPTIONS, type ResetOptions } from './reset.js';
+import { restore } from './restore.js';
 import { Snapshot } from './snapshot.js';
-import { failure, ignoredSettings, Storage } from './storage.js';
-import type { Survivors } from './survivors.js';
 import { type OpenConsole, TestConsole } from './test-console.js';
-import { Warnings } from './warnings.js';
-import { type RestAccess, type RestSetup, WebPorts } from './web-ports.js';
+import type { Warnings } from './warnings.js';
+import { type RestAccess, WebPorts } from './web-ports.js';
 
 /** What a server is made from. @internal */
-export interface ServerSetup<C extends Clock = Clock> extends EngineOptions, PortOptions {
+export interface ServerSetup<C extends Clock = Clock> extends LifetimeSetup {
   readonly clock: C;
   readonly addresses?: string | readonly string[] | undefined;
   readonly data?: PlainData | undefined;
   readonly recordCommands?: boolean | undefined;
   readonly replicaOf?: ValkeyServer | undefined;
-  readonly rest?: RestSetup | undefined;
-  readonly seed?: number | undefined;
 }
 
 /** A running server. */
@@ -90,77 +82,36 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** @internal */
   readonly setup: ServerSetup<C>;
   /** @internal */
-  readonly warnings = new Warnings();
-  private readonly disk = new GuardedDisk((message) => this.warnings.urgent(message));
-  private readonly member: NetworkMember;
-  /** @internal */
   readonly ports = new Ports(this);
   /** @internal */
   readonly web: WebPorts = new WebPorts(this);
+  /** @internal */
+  readonly lifetime: Lifetime;
+  /** Null until it is first used. @internal */
+  installed: Interception | null = null;
   private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
-  private run: EngineRun;
-  private starts = 0;
-  private installed: Interception | null = null;
-  /** Counts the calls of `close`, each of which cancels a restart. */
-  private closes = 0;
-  private pendingRestarts = 0;
-  /** Whether a new engine is being filled, which no client may see. */
-  private isStarting = false;
-  private lastRestart: Promise<unknown> = Promise.resolve();
-  /** Cancels that the end of the test file closes the server. */
-  private outliveFile = () => {};
 
   /** @internal */
   constructor(setup: ServerSetup<C>) {
     this.clock = setup.clock;
     this.network = setup.network;
     this.setup = setup;
-    this.member = setup.network.join();
-    this.warnings.report = (message, isUrgent) => this.warn(message, isUrgent);
-    this.run = this.newRun();
-    this.member.server = this;
+    this.lifetime = new Lifetime(this, setup);
   }
 
-  private newRun(): EngineRun {
-    const { disk, member, setup, warnings: log } = this;
-    // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
-    const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
-    const seed = setup.seed === undefined ? undefined : setup.seed + shift;
-    const exit = (code: number) => this.exit(code);
-    const engine = withOwnErrors(() => makeEngine(setup, { disk, log, member, seed, exit }));
-    reportServer(currentRun(), engine.context.rejections);
-    this.outliveFile();
-    this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
-    return new EngineRun(engine, new Storage(engine, log, disk), seed);
+  /** @internal */
+  get run(): EngineRun {
+    return this.lifetime.run;
   }
 
-  private exit(code: number): void {
-    const { engine, storage } = this.run;
-    if (code === 0)
-      return void this.stopEngine({ reason: storage.isSaving ? 'close' : 'shutdown' });
-    const message = `The server has stopped: ${this.warnings.last}`;
-    const error = failure('ERR_VALKEY_STOPPED', message, engine.context.shutdown.cause);
-    void this.stopEngine({ reason: 'error', error });
-    this.run.dropClients();
+  /** @internal */
+  get plan(): StartupPlan {
+    return this.setup.plan;
   }
 
-  /** Passes a warning to the application, after the command that has caused it. */
-  private warn(message: string, isWanted = this.keepsData): void {
-    const { onWarning, owner } = this.setup;
-    if (onWarning !== undefined) queueMicrotask(() => onWarning(message));
-    else if (isWanted && owner === undefined) process.emitWarning(message, 'ValkeyWarning');
-  }
-
-  /** A warning may come while the first engine is being made. */
-  private get keepsData(): boolean {
-    const run: EngineRun | undefined = this.run;
-    return run !== undefined && persists(run.engine.context.config.values);
-  }
-
-  /** Whether the files in `dir` are this server's own. */
-  private get hasFiles(): boolean {
-    const { appendonly } = this.engine.context.config.values;
-    return appendonly || givenValue(this.setup.config, 'dir') !== undefined;
+  /** @internal */
+  get warnings(): Warnings {
+    return this.lifetime.warnings;
   }
 
   /** Resolves when the server has stopped, with the reason. It never rejects. After a restart, it is a new promise. */
@@ -174,18 +125,13 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /** @internal */
-  get survivors(): Survivors {
-    return this.run.survivors;
-  }
-
-  /** @internal */
   get isClosed(): boolean {
     return this.engine.clients.isClosed;
   }
 
   /** Whether the server is closed, and not about to restart. @internal */
   get isDown(): boolean {
-    return this.isClosed && this.pendingRestarts === 0;
+    return this.isClosed && this.lifetime.pendingRestarts === 0;
   }
 
   /** The servers of its network, closed ones and itself among them. @internal */
@@ -200,27 +146,14 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @internal
    */
   async begin(): Promise<void> {
-    const { engine, ports, setup } = this;
-    const { addresses = [], data = {}, recordCommands, replicaOf } = setup;
+    const { addresses = [], data = {}, recordCommands, replicaOf } = this.setup;
     try {
-      if (setup.owner !== undefined) await setup.owner.prepare(engine);
-      const openingRest = setup.rest && this.web.openRest(setup.rest);
-      // A failure is thrown below, where the promise is awaited.
-      openingRest?.catch(() => {});
       this.listenAt(...[addresses].flat());
-      for (const text of ignoredSettings(engine, this.hasFiles)) this.warn(text, true);
-      if (this.hasFiles && !setup.sharesDir) this.disk.watch(engine.rdbSave.path);
-      if (this.hasFiles) await this.run.storage.load();
-      else engine.lifecycle.start();
-      const opening = ports.open(ports.wanted(setup, this.member.ownHost));
-      if (opening !== null) await opening;
-      engine.primaryLink.start();
-      this.loadInitial(data);
-      this.markUnchanged();
-      if (this.hasFiles) this.run.storage.own();
-      if (recordCommands) this.commands.clear();
-      if (openingRest !== undefined) await openingRest;
-      if (this.web.isConfigured) await this.web.openConfigured();
+      await this.lifetime.begin(() => {
+        this.loadInitial(data);
+        this.run.storage.markUnchanged();
+        if (recordCommands) this.commands.clear();
+      });
       if (replicaOf === undefined) return;
       if (replicaOf.isClosed) throw new Error('Cannot start a replica: the primary is closed');
       followFromStart(this, replicaOf);
@@ -234,19 +167,15 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** Stores the `data` option, except for keys that were loaded from files. @internal */
   loadInitial(data: PlainData): void {
-    const client = this.run.internalClient;
-    const hasLoaded = this.hasFiles && this.engine.context.keyspace.size > 0;
-    load(client, data, (key) => hasLoaded && client.peek(['EXISTS', key]) === 1);
-  }
-
-  /** Declares that all writes so far belong to startup. @internal */
-  markUnchanged(): void {
-    this.run.storage.markUnchanged();
+    const { keyspace } = this.engine.context;
+    const hasLoaded = this.lifetime.hasFiles && keyspace.size > 0;
+    const exists = (key: Uint8Array) => keyspace.databases[0]?.peek(key, 0, key.length) !== NONE;
+    load(this.run.internalClient, data, (key) => hasLoaded && exists(Buffer.from(key)));
   }
 
   /** Closes a server whose start has failed. No reset brings it back. @internal */
   async abandon(): Promise<void> {
-    this.member.server = null;
+    this.lifetime.member.server = null;
     await this.close({ save: false });
   }
 
@@ -329,7 +258,7 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** Returns the error that a new connection to this server at `address` would get, or null if it would be accepted. */
   refusalAt(address: Address): Error | null {
-    if (this.isClosed || this.isStarting) return connectError('ECONNREFUSED', address);
+    if (this.isClosed || this.lifetime.isRestarting) return connectError('ECONNREFUSED', address);
     return this.installed?.faults.refusalAt(address) ?? null;
   }
 
@@ -355,7 +284,7 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @throws {Error} When a port is not available, or TLS is not configured.
    */
   listen(port = 0): void {
-    const wanted = this.ports.wanted({ port, tls: this.setup.tls }, this.member.ownHost);
+    const wanted = this.ports.wanted({ port, tls: this.setup.tls }, this.lifetime.member.ownHost);
     withOwnErrors(() => this.ports.openNow(wanted));
   }
 
@@ -407,7 +336,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   private urlOf(scheme: string, port: number): string {
-    const password = textOfSetting(this.engine.context.config.values.requirepass);
+    const password = this.engine.context.config.path('requirepass');
     const login = password === '' ? '' : `:${encodeURIComponent(password)}@`;
     return `${scheme}://${login}${LOOPBACK_ADDRESS}:${port}`;
   }
@@ -455,58 +384,17 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   async restart(options: RestartOptions = {}): Promise<void> {
     checkOptions('restart the server', options, { keepData: TRUE_OR_FALSE });
-    const { closes } = this;
-    const restart = async () => {
-      await this.stopEngine();
-      const { keepData = true } = options;
-      const restoreRole = this.saveRole();
-      const position = keepData ? this.engine.primaryStream.position : null;
-      await this.startAnew(keepData ? this.snapshot() : null, closes);
-      restoreRole();
-      // As from an RDB file: a partial resync is then enough.
-      if (position !== null) this.engine.primaryLink.resume(position);
-    };
-    const restarted = this.pendingRestarts++ === 0 ? restart() : this.lastRestart.then(restart);
-    const rejoined = restarted.finally(() => this.pendingRestarts--).then(() => this.rejoin());
-    this.lastRestart = rejoined.catch(() => {});
-    await rejoined;
+    await this.lifetime.restart(options.keepData ?? true);
   }
 
-  /** Replaces the engine, which has stopped, by one with this data and without a role. @internal */
-  async startAnew(data: Snapshot | null = null, closes = this.closes): Promise<void> {
-    const hadAof = this.engine.context.config.values.appendonly;
-    const checkWanted = () => {
-      if (this.closes !== closes) throw new Error('Cannot restart the server: it was closed');
-    };
-    checkWanted();
-    this.run = this.newRun();
-    this.isStarting = true;
-    try {
-      const { engine, internalClient } = this.run;
-      for (const command of this.customCommands) defineCommand(engine, ...command);
-      this.installed?.attach(engine);
-      const { appendonly } = engine.context.config.values;
-      if (appendonly) await this.run.storage.load();
-      else engine.lifecycle.start();
-      checkWanted();
-      if (data === null) internalClient.unchecked(() => flush(internalClient));
-      else if (!(appendonly && hadAof)) this.replaceData(data);
-      if (this.hasFiles) this.run.storage.own();
-      engine.resetStats();
-      await this.ports.reopen();
-      if (this.setup.rest !== undefined) await this.web.openRest(this.setup.rest);
-      if (this.web.isConfigured) await this.web.openConfigured();
-      checkWanted();
-    } catch (error) {
-      await this.closeAnyway();
-      throw ownError(error);
-    } finally {
-      this.isStarting = false;
-    }
+  /** @internal */
+  equip(engine: Server): void {
+    for (const command of this.customCommands) defineCommand(engine, ...command);
+    this.installed?.attach(engine);
   }
 
   /** Called when the engine has stopped. Returns what gives the next engine the same role. @internal */
-  protected saveRole(): () => void {
+  saveRole(): () => void {
     const restore = this.saveSettings(['replicaof', ...LOGIN]);
     return () => {
       restore();
@@ -530,34 +418,23 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /** Resolves when a server that has restarted is back in its topology. @internal */
-  protected rejoin(): Promise<void> {
+  rejoin(): Promise<void> {
     return resync(this, this.neighbours);
   }
 
   /** Copies all data and functions, for `restore`. */
   snapshot(): Snapshot {
-    return this.run.snapshot();
+    return Snapshot.take(this.engine);
   }
 
-  /** @internal */
-  checkpoint(): Checkpoint {
-    return this.run.checkpoint();
-  }
-
-  /** Adds the data and scripts of another server, and the settings that its clients have changed. @internal */
-  absorb(other: ValkeyServer): void {
-    this.run.absorb(other.run);
-  }
-
-  /** Replaces all data and functions with the contents of a snapshot, which may be from another server. */
+  /**
+   * Replaces all data and functions with the contents of a snapshot, which may be from another server.
+   *
+   * @throws {Error} When the server rejects writes, or the snapshot does not fit. The server keeps its data.
+   */
   restore(snapshot: Snapshot): void {
     check('restore data', 'it', A_SNAPSHOT, snapshot);
-    snapshot.restoreTo(this.run.internalClient);
-  }
-
-  /** As `restore`, whatever the server's role and limits are. @internal */
-  replaceData(snapshot: Snapshot): void {
-    this.run.replaceData(snapshot);
+    restore(this.engine, snapshot, { expiry: 'dates', client: this.run.internalClient });
   }
 
   /**
@@ -567,7 +444,13 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   load(data: PlainData, options: DataOptions = {}): void {
     checkOptions('load data', options, { db: this.databaseNumber });
-    this.inDatabase(options.db, (client) => load(client, data));
+    const client = this.run.internalClient;
+    client.select(options.db ?? 0);
+    try {
+      load(client, data);
+    } finally {
+      client.select(0);
+    }
   }
 
   /**
@@ -577,9 +460,9 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   dump(options: DataOptions & { readonly match?: string } = {}): PlainData {
     checkOptions('dump data', options, { db: this.databaseNumber, match: A_STRING });
-    return this.inDatabase(options.db, (client) =>
-      client.unchecked(() => dump(client, options.match ?? '*')),
-    );
+    const { engine, internalClient } = this.run;
+    const database = engine.context.keyspace.databases[options.db ?? 0] as Database;
+    return withData(engine, () => dump(internalClient, database, options.match ?? '*'));
   }
 
   /**
@@ -618,7 +501,8 @@ export class ValkeyServer<C extends Clock = Clock> {
   /** @param node - Its name among several servers. @internal */
   reported(node: string): Reported {
     const { engine } = this;
-    const run: Reported['run'] = (db, words) => this.inDatabase(db, (client) => client.peek(words));
+    const run: Reported['run'] = (db, words) =>
+      withData(engine, () => this.run.internalClient.peek(db, words));
     return {
       node,
       engine,
@@ -670,52 +554,14 @@ export class ValkeyServer<C extends Clock = Clock> {
     return wholeNumber(0, this.engine.context.keyspace.databases.length - 1);
   }
 
-  /** @internal */
-  inDatabase<T>(db: number | undefined, work: (client: InternalClient) => T): T {
-    return this.run.inDatabase(db, work);
-  }
-
   /**
    * Stops listening and closes all connections. New connections are refused, as by a closed port. A server with `dir` or
    * `appendonly` first syncs its AOF, and saves if it has save points.
    *
    * @throws {Error} When the data cannot be saved. The server keeps running, as the standalone server does.
    */
-  async close(options: CloseOptions = {}): Promise<void> {
-    const { storage } = this.run;
-    this.closes++;
-    // Callers pass this method to hooks and events, whose arguments are not options.
-    if (options?.save !== false && storage.mustSave) await storage.saveAndStop();
-    this.outliveFile();
-    this.ports.release();
-    this.web.closeRest();
-    await this.stopEngine({ reason: 'close' });
-    for (const one of this.web.consoles) one.closeIfAllDown();
-  }
-
-  /**
-   * Like `close`, after the end of the test file. Its clients are not told: they would reconnect or emit errors, and
-   * nothing handles those any more. A socket stays open until its client closes it.
-   */
-  private closeUnnoticed(): void {
-    if (this.clock instanceof TimersClock) this.clock.leaveGlobals();
-    this.installed?.events.removeAllListeners();
-    this.run.forgetClients();
-    this.web.leave();
-    void this.closeAnyway();
-  }
-
-  /** Saves if that is possible, for callers that cannot leave the server running. */
-  private closeAnyway(): Promise<void> {
-    return this.close().catch(() => this.close({ save: false }));
-  }
-
-  /** As `close` without a save, but the addresses stay with the server, which refuses connections to them. @internal */
-  async stopEngine(why: Stopped = { reason: 'restart' }): Promise<void> {
-    this.member.engine = null;
-    this.web.closeConfigured();
-    await this.run.stop(why);
-    this.installed?.faults.abandon();
+  close(options: CloseOptions = {}): Promise<void> {
+    return this.lifetime.close(options);
   }
 
   /** Closes the server at the end of a block with `await using`. */

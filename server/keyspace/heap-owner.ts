@@ -17,7 +17,6 @@ export interface HeapOwnerParts {
   readonly sentinel: {
     readonly sentinel: { readonly state: { readonly primaries: { readonly size: number } } };
   } | null;
-  readonly gate: { readonly exempt: Client | null };
   readonly loading: { readonly startedBy: Client | null };
   readonly scripts: {
     readonly cache: HeapCache & { readonly heapBytes: number };
@@ -25,7 +24,8 @@ export interface HeapOwnerParts {
   };
 }
 
-export function heapOwnerOf({ arena, dataset }: ServerContext, parts: HeapOwnerParts): HeapOwner {
+export function heapOwnerOf(context: ServerContext, parts: HeapOwnerParts): HeapOwner {
+  const { arena, background, dataset } = context;
   return {
     retainedBytes() {
       const { acl, clients, cluster, scripts, sentinel } = parts;
@@ -36,10 +36,11 @@ export function heapOwnerOf({ arena, dataset }: ServerContext, parts: HeapOwnerP
     },
     shrinkCaches: (bytes) => parts.scripts.cache.shrink(bytes),
     mustObey() {
-      const { clients, gate, loading } = parts;
+      const { clients, loading } = parts;
       const client = clients.executing ?? clients.serving;
-      if (client === null) return dataset.isLoading || dataset.isAsyncLoading;
-      return client.mustObey || client === gate.exempt || client === loading.startedBy;
+      if (client === null)
+        return dataset.isLoading || dataset.isAsyncLoading || background.isForProgram;
+      return client.mustObey || client === loading.startedBy;
     },
     isStarting: () => !dataset.isStarted,
     evictClients: (hasRoom) => parts.clientEviction.evictFromHeap(hasRoom),

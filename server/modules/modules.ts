@@ -18,7 +18,7 @@ import {
 } from '../../protocol/refusals/server.js';
 import type { ModuleTraffic } from '../cluster/cluster.js';
 import { ACL_CATEGORIES } from '../command-table/facts.js';
-import type { ModuleParameterName } from '../config/config.js';
+import type { Config, ModuleParameterName } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
 import { builtInModule } from './code.js';
@@ -58,11 +58,30 @@ export function builtInAt(path: string): AnyModule | undefined {
   return name && builtInModule(name);
 }
 
+/** Imports a file, whose default export is a module. A relative path starts at `dir`, not at a shard's folder. @internal */
+export async function importModule(
+  config: Config,
+  path: string,
+  beforeImport: (() => void) | null,
+): Promise<AnyModule> {
+  if (/\.(so|dylib)$/.test(path)) {
+    const names = BUILT_IN_MODULES.join(', ');
+    throw new Error(`this server loads no C libraries. Its built-in modules are ${names}`);
+  }
+  const dir = resolve(config.path('dir'), config.isShardNode ? '..' : '.');
+  const file = resolve(dir, Buffer.from(path, 'latin1').toString());
+  beforeImport?.();
+  const exported = defaultOf(await importFile(pathToFileURL(file).href).catch(explainImport));
+  if (exported === undefined) throw new Error('the file has no default export');
+  // TypeScript that was compiled to CommonJS has its default export a level deeper.
+  return checkModule(defaultOf(exported) ?? exported);
+}
+
 export class Modules implements ModuleTraffic {
   /** In the order in which they were loaded. */
   loaded: readonly LoadedModule[] = [];
   onFault: FaultListener = () => {};
-  /** Called once, before the first file is imported. */
+  /** Called before each file is imported. */
   beforeImport: (() => void) | null = null;
 
   private readonly context: ServerContext;
@@ -76,21 +95,9 @@ export class Modules implements ModuleTraffic {
     this.parts = parts;
   }
 
-  /** Imports a file, whose default export is a module. A relative path starts at `dir`, not at a shard's folder. */
-  async import(path: string): Promise<AnyModule> {
-    if (/\.(so|dylib)$/.test(path)) {
-      const names = BUILT_IN_MODULES.join(', ');
-      throw new Error(`this server loads no C libraries. Its built-in modules are ${names}`);
-    }
-    const { config } = this.context;
-    const dir = resolve(config.path('dir'), config.isShardNode ? '..' : '.');
-    const file = resolve(dir, Buffer.from(path, 'latin1').toString());
-    this.beforeImport?.();
-    this.beforeImport = null;
-    const exported = defaultOf(await importFile(pathToFileURL(file).href).catch(explainImport));
-    if (exported === undefined) throw new Error('the file has no default export');
-    // TypeScript that was compiled to CommonJS has its default export a level deeper.
-    return checkModule(defaultOf(exported) ?? exported);
+  /** For MODULE LOAD: see `importModule`. */
+  import(path: string): Promise<AnyModule> {
+    return importModule(this.context.config, path, this.beforeImport);
   }
 
   /**
@@ -195,7 +202,7 @@ export class Modules implements ModuleTraffic {
     if (loaded.length === 0) return;
     this.loaded = [];
     const formats = context.keyspace.singleton(ModuleFormats);
-    context.attempt('in a module', () => formats.keepAuxiliaryRequests());
+    context.attempt('in a module', () => formats.keepAuxiliaryData());
     for (const { host, state } of loaded) {
       host.scheduler.close();
       host.cluster?.close();
@@ -289,9 +296,9 @@ export class Modules implements ModuleTraffic {
     for (const name of parameterNames(module, emulation.name)) config.removeModuleParameter(name);
   }
 
-  /** A load has ended. */
-  reportLoaded(): void {
-    for (const { state } of this.loaded) state.loaded?.();
+  /** A load has ended. @param reportsKeys - Whether each key is about to be reported as changed. */
+  reportLoaded(reportsKeys = false): void {
+    for (const { state } of this.loaded) state.loaded?.(reportsKeys);
     if (this.isRestoring && !this.isSliceDue) this.scheduleSlices();
   }
 

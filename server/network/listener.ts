@@ -54,6 +54,8 @@ export interface UnixSocketAccess {
 export class Listener {
   /** Whether CONFIG SET of `bind` and `port` rebinds the sockets: true once they were opened by these settings. */
   followsSettings = false;
+  /** If set, the error for a CONFIG SET that would change those settings. @internal */
+  fixedBy: string | undefined;
 
   private readonly context: ServerContext;
   readonly connections: Connections;

@@ -23,13 +23,15 @@ export function rebindOnChange(context: ServerContext, listener: Listener): void
   const { config } = context;
   const { tls } = context.network;
   // The settings do not apply before the program has opened its ports, and in a server inside another program.
-  const canRebind = (isConcerned: (one: ListeningAddress) => boolean) =>
-    !listener.followsSettings || rebind(context, listener, isConcerned);
-  config.onChange('bind', () => (canRebind(() => true) ? undefined : NOT_BOUND));
-  config.onChange('port', () => (canRebind((one) => !one.isSecure) ? undefined : PORT_REFUSED));
+  const apply = (isConcerned: (one: ListeningAddress) => boolean, refusal: string) => {
+    if (!listener.followsSettings) return listener.fixedBy;
+    return rebind(context, listener, isConcerned) ? undefined : refusal;
+  };
+  config.onChange('bind', () => apply(() => true, NOT_BOUND));
+  config.onChange('port', () => apply((one) => !one.isSecure, PORT_REFUSED));
   config.onChange('tls-port', () => {
     if (config.values.tlsPort !== 0 && tls.configure() !== null) return TLS_REFUSED;
-    return canRebind((one) => one.isSecure) ? undefined : PORT_REFUSED;
+    return apply((one) => one.isSecure, PORT_REFUSED);
   });
 }
 

@@ -513,19 +513,12 @@ export class Aof {
     return isForced;
   }
 
-  /** Runs `work` without appending its writes, and then rewrites the files. A failed rewrite is retried later. @internal */
-  rewriteAfter(work: () => void): void {
-    if (this.state === 'off') return work();
-    const { effects } = this.context;
+  /** Replaces the files after data has changed without being appended. If that fails, it is retried later. @internal */
+  rewriteFromMemory(): boolean {
+    if (this.state === 'off') return true;
     this.flush();
     this.rewrite.abort();
-    effects.removeSink(this.writer);
-    try {
-      work();
-    } finally {
-      effects.addSink(this.writer);
-    }
-    this.rewriteNow();
+    return this.rewriteNow();
   }
 
   private rewriteNow(): boolean {

@@ -1,8 +1,9 @@
 /** Copies the data of a server to another one in the same process, in RDB format. */
-import { RdbLoader } from '../../persistence/rdb-load.js';
-import { Snapshot } from '../../persistence/snapshot.js';
+import type { HiddenSlots } from '../../datatypes/keyspace/hidden-slots.js';
+import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
+import { type LoadListener, type LoadOptions, RdbLoader } from '../../persistence/rdb-load.js';
+import { type SlotSet, Snapshot } from '../../persistence/snapshot.js';
 import type { ServerContext } from '../context/context.js';
-import type { LoadingParts } from './loading.js';
 import type { RdbSave } from './rdb-save.js';
 
 interface Source {
@@ -10,43 +11,55 @@ interface Source {
   readonly rdbSave: RdbSave;
 }
 
-interface Target {
-  readonly context: ServerContext;
-  readonly scripts: LoadingParts['scripts'];
-}
+type Target = Pick<LoadOptions, 'auxiliaryLoads' | 'databases' | 'expiry' | 'keyspace'>;
 
-/** Copies the keys, functions and indexes into an empty server. @internal */
-export function copyData(copy: Target, { context, rdbSave }: Source): void {
-  const { config, keyspace } = context;
+/** Writes the keys that clients may see, with their idle times or LFU counters, and the functions and indexes. @internal */
+export function writeCopy({ context: { keyspace }, rdbSave }: Source): Uint8Array[] {
+  const { accessClock, hiddenSlots } = keyspace;
   const chunks: Uint8Array[] = [];
-  const snapshot = new Snapshot(
+  new Snapshot(
     {
       keyspace,
       sink: { write: (bytes) => chunks.push(bytes), isFull: false },
-      facts: rdbSave.facts(false),
+      facts: { ...rdbSave.facts(false), access: accessClock.isLfu ? 'frequency' : 'idle' },
       checksum: false,
       keyDelayUsec: () => 0,
+      ...(hiddenSlots?.isEmpty === false && { slots: allBut(hiddenSlots) }),
     },
     false,
-  );
-  snapshot.finish();
+  ).finish();
+  return chunks;
+}
+
+function allBut(hidden: HiddenSlots): SlotSet {
+  return {
+    has: (slot) => !hidden.has(slot),
+    from: (slot) => (hidden.has(slot) ? hidden.skip(slot) || SLOT_COUNT : slot),
+  };
+}
+
+/** Loads the result of `writeCopy` into empty databases. @throws {RdbFailure} @internal */
+export function readCopy(
+  chunks: readonly Uint8Array[],
+  target: Target,
+  functionLibrary: LoadListener['functionLibrary'],
+): void {
   const loader = new RdbLoader({
-    keyspace: copy.context.keyspace,
-    listener: {
-      started() {},
-      auxField() {},
-      functionLibrary: (code) => copy.scripts.functions.loadFromFile(code, false),
-      emptyKey() {},
-      noChecksum() {},
-    },
-    relaxed: config.values.rdbVersionCheck === 'relaxed',
+    ...target,
+    listener: { started() {}, auxField() {}, functionLibrary, emptyKey() {}, noChecksum() {} },
+    relaxed: false,
     verifiesChecksum: false,
-    dropsExpired: false,
+    dropsExpired: target.expiry !== undefined,
     replaces: false,
-    namesKeys: false,
+    namesKeys: true,
   });
   loader.bytesLeft = chunks.reduce((sum, { length }) => sum + length, 0);
-  for (const chunk of chunks) take(loader, chunk);
+  try {
+    for (const chunk of chunks) take(loader, chunk);
+    loader.finish();
+  } finally {
+    loader.abandon();
+  }
 }
 
 function take(loader: RdbLoader, chunk: Uint8Array): void {

@@ -10,6 +10,8 @@ const SPECIFIER = 'valkey-ts/module';
 type Resolve = (specifier: string, context: unknown) => unknown;
 
 interface Loader {
+  /** Our own mark, because hooks must be registered only once in a process. */
+  hasModuleApi?: true;
   /** Behind `require`. It is not documented, but Node 20 has no other hook there. */
   _load(specifier: string, ...rest: unknown[]): unknown;
   /** Since Node 22.15. */
@@ -24,6 +26,8 @@ const urlOf = (source: string) => `data:text/javascript,${encodeURIComponent(sou
 
 export function provideModuleApi(): void {
   const loader = Module as unknown as Loader;
+  if (loader.hasModuleApi) return;
+  loader.hasModuleApi = true;
   const load = loader._load;
   loader._load = (specifier, ...rest) =>
     specifier === SPECIFIER ? api : load.call(loader, specifier, ...rest);

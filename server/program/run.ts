@@ -1,6 +1,7 @@
 /** Runs the program: reads the configuration and starts the server. */
 
 import { SystemClock, sleep } from '../../datatypes/clock.js';
+import type { Command } from '../../datatypes/command/command.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { DeclaredUsers } from '../acl/declared-users.js';
 import { userSettings } from '../acl/users.js';
@@ -9,6 +10,7 @@ import { COMMANDS } from '../commands/index.js';
 import { sentinelCommands } from '../commands/sentinel/table.js';
 import { Config } from '../config/config.js';
 import {
+  type Directives,
   FatalConfigError,
   type LoadedConfiguration,
   loadConfiguration,
@@ -21,20 +23,21 @@ import {
   reduceMaxClients,
   warnOfBacklog,
   warnOfNoWebAssembly,
-  warnOfShardFolders,
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
-import { StartRefused } from '../context/failures.js';
+import { StartRefused, StartupFailure } from '../context/failures.js';
 import { PROGRAM_PATH } from '../context/own-program.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
-import { loadModules } from '../modules/startup.js';
+import { importModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { runNamedIn } from '../redirect/node-options.js';
 import { reportServer } from '../redirect/run-directory.js';
 import { Server } from '../server.js';
+import { unloadedData } from '../startup/nodes.js';
+import { applyPlan, type StartupPlan } from '../startup/plan.js';
 import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
@@ -56,7 +59,6 @@ import { logProgress } from './progress.js';
 import { isSentinel, makeSentinel, useSentinelDefaults } from './sentinel.js';
 import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
-import { loadUsers } from './startup-users.js';
 import { checkedFormat, isExec, isInit } from './switches.js';
 import { isSupervised, Systemd } from './systemd.js';
 
@@ -89,8 +91,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
   const config = new Config();
   useContainerDefaults(config);
   const watches = isSentinel(PROGRAM_PATH, given);
-  const commands = new CommandTable(watches ? sentinelCommands(COMMANDS) : COMMANDS);
-  const users = new DeclaredUsers(userSettings(commands, config));
+  const commands = watches ? sentinelCommands(COMMANDS) : COMMANDS;
   let loaded: LoadedConfiguration;
   try {
     if (watches) useSentinelDefaults(config);
@@ -98,12 +99,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
       version: VERSION,
       isSentinel: watches,
       ...sources,
-      checkDirective: (directive, words) => {
-        const [from = '', to = ''] = words;
-        if (directive === 'rename-command') return commands.rename(from, to);
-        if (directive === 'role') return users.addRole(words);
-        return directive === 'user' ? users.add(words) : undefined;
-      },
+      checkDirective: directiveChecker(commands, config),
     });
   } catch (error) {
     reportConfigError(error, config, launch);
@@ -114,17 +110,21 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     await daemonize({ args: given, config, texts: launch.texts }, new SystemClock());
     return 'ended';
   }
-  const isServing = await serve(config, {
-    commands,
-    users,
-    isBare: args.length === 0,
-    launch,
-    readStdin: loaded.stdin,
-    sentinel: watches ? loaded.sentinel : null,
-    warnings: loaded.warnings,
-    modules: loaded.directives.loadmodule,
-  });
-  return isServing ? 'serving' : 'ended';
+  const options = { commands, isBare: args.length === 0, launch, watches };
+  return (await serve(config, loaded, options)) ? 'serving' : 'ended';
+}
+
+/** Tries directives on a table of their own while they are read, so that an error can name its line. */
+function directiveChecker(commands: readonly Command[], config: Config) {
+  let table: CommandTable | undefined;
+  let users: DeclaredUsers | undefined;
+  return (directive: keyof Directives, words: readonly string[]): string | undefined => {
+    if (directive === 'loadmodule') return undefined;
+    table ??= new CommandTable(commands);
+    users ??= new DeclaredUsers(userSettings(table, config));
+    if (directive === 'rename-command') return table.rename(words[0] ?? '', words[1] ?? '');
+    return directive === 'role' ? users.addRole(words) : users.add(words);
+  };
 }
 
 function reportConfigError(error: unknown, config: Config, launch: Launch): void {
@@ -141,34 +141,32 @@ function reportConfigError(error: unknown, config: Config, launch: Launch): void
 }
 
 interface StartOptions {
-  readonly commands: CommandTable;
-  readonly users: DeclaredUsers;
+  readonly commands: readonly Command[];
   readonly launch: Launch;
   /** Whether there were no arguments. */
   readonly isBare: boolean;
-  /** Whether settings were read from standard input. */
-  readonly readStdin: boolean;
-  /** The lines for a Sentinel; null for an ordinary server. */
-  readonly sentinel: readonly SentinelDirective[] | null;
-  /** The warnings about the configuration's lines. */
-  readonly warnings: readonly string[];
-  /** The words after each `loadmodule`. */
-  readonly modules: readonly (readonly string[])[];
+  /** Whether the server is a Sentinel. */
+  readonly watches: boolean;
 }
 
-async function serve(config: Config, options: StartOptions): Promise<boolean> {
-  const { commands, users, launch, isBare, readStdin, sentinel } = options;
+async function serve(
+  config: Config,
+  loaded: LoadedConfiguration,
+  { commands, isBare, launch, watches }: StartOptions,
+): Promise<boolean> {
+  const { directives, parameters } = loaded;
   const { values } = config;
   const clock = new SystemClock();
-  const log = makeLog(values, clock, sentinel === null ? undefined : 'sentinel');
+  const log = makeLog(values, clock, watches ? 'sentinel' : undefined);
   log.onWarning = launch.warn;
   config.onChange('loglevel', () => log.updateLevel());
   const crashes = new Crashes(log, values);
   crashes.handleUncaughtErrors();
-  logStart(log, isBare, readStdin);
-  for (const warning of options.warnings) log.warning(warning);
+  logStart(log, isBare, loaded.stdin);
+  for (const warning of loaded.warnings) log.warning(warning);
   warnOfNoWebAssembly(log);
-  if (sentinel === null) warnOfShardFolders(config, log);
+  if (!watches && !values.clusterEnabled)
+    for (const warning of unloadedData(config, null)) log.warning(warning);
   const refused = reduceMaxClients(config, openFileLimit(), log);
   if (refused !== undefined) {
     log.warning(refused);
@@ -179,26 +177,29 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
     config,
     clock,
     log,
-    commands,
+    commands: new CommandTable(commands),
     seed: undefined,
     process: { exit: (code) => process.exit(code), roleChanged: () => oomScore.apply() },
   });
   crashes.follow(server);
   logProgress(server);
   reportServer(runNamedIn(process.env.NODE_OPTIONS), server.context.rejections);
-  if (sentinel !== null && !isMadeSentinel(server, sentinel, launch)) return false;
+  if (watches && !isMadeSentinel(server, loaded.sentinel, launch)) return false;
   const systemd = superviseBySystemd(server);
   handleSignals(server, log, systemd);
   const pidFile = pidFilePath(values);
   if (pidFile !== undefined) keepPidFile(server, filePath(values, pidFile));
-  followTitleTemplate({ config, isSentinel: sentinel !== null });
+  followTitleTemplate({ config, isSentinel: watches });
   logModeAndPort(server, log);
   warnOfBacklog(values, log);
   server.modules.beforeImport = provideModuleApi;
-  // Before the users, whose rules may name commands of modules.
-  if (!(await loadModules(server, options.modules))) process.exit(1);
+  if (watches && directives.loadmodule.length > 0)
+    log.warning('A Sentinel loads no modules: loadmodule has no effect');
+  const modules = watches
+    ? []
+    : await importModules(config, directives.loadmodule, provideModuleApi);
+  applyOrExit(server, { commands, config, directives, modules, parameters, users: {} });
   warnOfUnusedSettings(config, log);
-  if (!loadUsers(server, users)) process.exit(1);
   const oomScore = new OomScore({
     config,
     log,
@@ -211,6 +212,16 @@ async function serve(config: Config, options: StartOptions): Promise<boolean> {
   void reportReady(server, systemd);
   if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
   return true;
+}
+
+function applyOrExit(server: Server, plan: StartupPlan): void {
+  try {
+    applyPlan(server, plan);
+  } catch (error) {
+    if (!(error instanceof StartupFailure)) throw error;
+    for (const line of error.logLines) server.context.log.warning(line);
+    process.exit(1);
+  }
 }
 
 /** Writes the first lines of the log. */

@@ -1,16 +1,25 @@
 /** Starts one entry of `valkey-ts.config.json`: a server, a cluster, or a primary with replicas and Sentinels. */
 import { join } from 'node:path';
-import { type EngineOwner, givenValue, portsOfNode } from '../in-process/engine.js';
+import { COMMANDS } from '../commands/index.js';
+import { startNodes } from '../in-process/cluster/start.js';
+import { clockOf, planOf, planWith } from '../in-process/plan.js';
 import {
   type ClusterOptions,
   createSentinel,
-  startCluster,
-  startServer,
+  startPlanned,
   type ValkeySentinel,
   type ValkeyServer,
 } from '../index.js';
 import { type Address, addressKey, isLocalhost, localPorts } from '../redirect/address.js';
+import { portsOfNode } from '../startup/nodes.js';
+import type { StartupPlan } from '../startup/plan.js';
 import { type DescribedSentinel, type DescribedServer, sentinelCount } from './project-file.js';
+
+/** The ports of the nodes and of the Sentinels, in order. Unless a list is empty, the remaining ones get free ports. @internal */
+export interface ListedPorts {
+  readonly nodePorts: readonly number[];
+  readonly sentinelPorts: readonly number[];
+}
 
 /** @internal */
 export class Deployment {
@@ -19,25 +28,30 @@ export class Deployment {
   readonly nodes: [ValkeyServer, ...ValkeyServer[]];
   readonly sentinels: ValkeySentinel[] = [];
   readonly ready: Promise<void>;
-  private readonly owner: EngineOwner | undefined;
+  private readonly ports: ListedPorts;
 
   /** @throws {Error} When an option is invalid. */
-  constructor(described: DescribedServer, options: ClusterOptions, owner?: EngineOwner) {
+  constructor(
+    described: DescribedServer,
+    options: ClusterOptions,
+    plan = planOf(options, COMMANDS),
+    ports: ListedPorts = { nodePorts: [], sentinelPorts: [] },
+  ) {
     const { sentinel } = described;
-    const { replicas, shards, ...ofServer } = options;
+    const { replicas, shards } = options;
     this.described = described;
-    this.owner = owner;
+    this.ports = ports;
     if (sentinel === undefined && (shards ?? replicas) !== undefined) {
-      const { cluster, ready } = startCluster(options, owner);
+      const { cluster, ready } = startNodes(plan, options, clockOf(options.clock), ports.nodePorts);
       this.nodes = [...cluster.nodes] as typeof this.nodes;
       this.ready = ready;
       return;
     }
-    const port = owner?.nodePorts[0] ?? options.port ?? 0;
-    const { server, ready } = startServer({ ...ofServer, port }, undefined, owner);
+    const port = ports.nodePorts[0] ?? options.port ?? 0;
+    const { server, ready } = startPlanned(plan, { ...options, port });
     this.nodes = [server];
     this.ready = ready.then(async () => {
-      for (let i = 1; i <= (replicas ?? 0); i++) await this.startReplica(i, ofServer);
+      for (let i = 1; i <= (replicas ?? 0); i++) await this.startReplica(i, plan, options);
       if (sentinel !== undefined) await this.startSentinels(sentinel);
     });
   }
@@ -65,19 +79,16 @@ export class Deployment {
   }
 
   /** Only the first node keeps data. A replica gets a directory so that it does not overwrite that node's files. */
-  private startReplica(index: number, options: ClusterOptions): Promise<void> {
+  private startReplica(index: number, plan: StartupPlan, options: ClusterOptions): Promise<void> {
     const [primary] = this.nodes;
-    const dir = givenValue(options.config, 'dir');
-    const config = {
-      ...options.config,
-      ...portsOfNode(options.config ?? {}, index),
-      ...(dir !== undefined && { dir: join(String(dir), `replica-${index}`) }),
-      appendonly: false,
-      save: '',
-    };
-    const port = this.owner?.nodePorts[index] ?? 0;
-    const own = { clock: primary.clock, config, data: {}, port, replicaOf: primary };
-    const { server, ready } = startServer({ ...options, ...own }, undefined, this.owner);
+    const { config, parameters } = plan;
+    const settings = portsOfNode(config, index, ['tls-port', 'http-port']);
+    settings.set('appendonly', 'no').set('save', '');
+    if (parameters.includes('dir'))
+      settings.set('dir', join(config.path('dir'), `replica-${index}`));
+    const port = this.ports.nodePorts[index] ?? 0;
+    const own = { clock: primary.clock, data: {}, port, replicaOf: primary };
+    const { server, ready } = startPlanned(planWith(plan, settings), { ...options, ...own });
     this.nodes.push(server);
     return ready;
   }
@@ -90,7 +101,7 @@ export class Deployment {
         emulate: primary.engine.context.config.values.emulate,
         quorum: Math.floor(count / 2) + 1,
         ...options,
-        port: this.owner?.sentinelPorts[i] ?? 0,
+        port: this.ports.sentinelPorts[i] ?? 0,
         primaries: { [name]: primary },
       });
       this.sentinels.push(sentinel);

@@ -1,5 +1,6 @@
 /** Resolves the options of a test server, for `exec`, the preset, the drop-in, `useServer` and `useCluster`. */
-import { givenValue } from '../in-process/engine.js';
+import { Config } from '../config/config.js';
+import { parseSettings, settingsFor } from '../config/given-settings.js';
 import type { ClusterOptions } from '../in-process/options.js';
 
 /** The parameters that make a test server reject what production would. */
@@ -50,10 +51,15 @@ export function resolveOptions<T extends SharedOptions>(
 
 /** Undefined if it is not set, and empty if it is turned off. */
 function restrictionIn({ config, emulate }: SharedOptions, name: (typeof RESTRICTIONS)[number]) {
-  const value = (name === 'emulate' && emulate) || givenValue(config, name);
-  return value
-    ?.toString()
-    .toLowerCase()
-    .replace(/^true$/, 'yes')
-    .replace(/^(false|no|valkey)$/, '');
+  const settings = name === 'emulate' && emulate ? { emulate } : config;
+  const given = [...settingsFor([name], settings)];
+  if (given.length === 0) return undefined;
+  const parsed = new Config();
+  try {
+    parseSettings(parsed, given);
+  } catch (error) {
+    // It equals no valid value. The server that is given it fails to start.
+    return String(error);
+  }
+  return parsed.isDefault(name) ? '' : parsed.text(name).toLowerCase();
 }

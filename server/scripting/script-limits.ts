@@ -64,11 +64,9 @@ export class ScriptLimits {
     if (flags === null) return isStale ? MASTERDOWN : null;
     if ((flags & ScriptFlag.noCluster) !== 0) {
       const { clusterEnabled, requireSameSlot } = this.context.config.values;
-      if (clusterEnabled) return SCRIPT_WITHOUT_CLUSTER;
-      if (requireSameSlot && entry !== null && rules.appliesTo(client)) {
-        rules.reportNoCluster(entry);
-        return SCRIPT_WITHOUT_CLUSTER;
-      }
+      const breaksRule = requireSameSlot && entry !== null && rules.appliesTo(client);
+      if (breaksRule) rules.reportNoCluster(entry);
+      if (breaksRule || clusterEnabled) return SCRIPT_WITHOUT_CLUSTER;
     }
     if (isStale && (flags & ScriptFlag.allowStale) === 0) return STALE_SCRIPT;
     if ((flags & ScriptFlag.noWrites) !== 0) return null;
@@ -101,8 +99,10 @@ export class ScriptLimits {
   refuseKeys(run: ScriptRun, caller: Client, called: QueuedRequest): Refusal | null {
     const { rules } = this.parts;
     const refused = this.refuseInCluster(run, caller, called);
-    if (refused !== null || !rules.appliesTo(caller)) return refused;
-    return this.refuseLikeCluster(run, caller, called) ?? rules.refuseUndeclared(run, called);
+    if (!rules.appliesTo(caller)) return refused;
+    // The rule also reports what a cluster rejects by itself.
+    const byRule = this.refuseLikeCluster(run, caller, called);
+    return refused ?? byRule ?? rules.refuseUndeclared(run, called);
   }
 
   /** For `require-same-slot`: as `refuseInCluster`, on a node that has all slots. */

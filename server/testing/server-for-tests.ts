@@ -1,5 +1,5 @@
 /** One server for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
-import type { Checkpoint } from '../in-process/checkpoint.js';
+import { Checkpoint } from '../in-process/checkpoint.js';
 import {
   type Clock,
   type ServerOptions,
@@ -119,7 +119,7 @@ export class ServerForTests<C extends Clock = Clock> {
 
   /** @internal */
   checkpoints(): Checkpoint[] {
-    return [this.server.checkpoint()];
+    return [new Checkpoint(this.server.engine)];
   }
 
   /** @internal */

@@ -108,9 +108,9 @@ class ServersInUse {
     const all = () => [...this.suites.flatMap(({ servers }) => servers), ...this.implicit.values()];
     const isOpen = (server: ValkeyServer) => server.engine.cluster === null && !server.isClosed;
     const survivorsOf = (target: LocalServer) =>
-      all().find((one) => one === target && isOpen(one))?.survivors;
+      all().find((one) => one === target && isOpen(one))?.run.survivors;
     for (const server of all().filter(isOpen)) {
-      server.survivors.handOver(survivorsOf);
+      server.run.survivors.handOver(survivorsOf);
       server.web.restAddresses.dropIfDisplaced();
     }
   }
@@ -120,7 +120,7 @@ class ServersInUse {
     if (this.implicit.size === 0 || this.ownerOf(PRESET) !== suite) return;
     await suite.wake();
     const [heir] = suite.isCluster ? [] : suite.servers;
-    for (const server of this.implicit.values()) if (!server.isClosed) heir?.absorb(server);
+    for (const server of this.implicit.values()) if (!server.isClosed) heir?.run.absorb(server.run);
     this.handOver();
     await this.closeImplicit();
   }

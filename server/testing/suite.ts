@@ -219,7 +219,7 @@ export class Suite implements SuiteInUse {
     // The `beforeAll` hooks of another `describe` block may have run since the last test.
     if (lastTest === null || (mode === 'snapshot' && lastTest.group !== test.group)) {
       await loopIterations(CONNECT_ITERATIONS);
-      for (const server of this.servers) server.survivors.findWorkers();
+      for (const server of this.servers) server.run.survivors.findWorkers();
       if (mode === 'snapshot') this.checkpoints = subject.checkpoints();
     }
     this.lastTest = test;

@@ -169,7 +169,7 @@ t.test('a node that was down learns what was created, replaced and dropped', asy
   for (const name of ['dropped', 'replaced']) await a.call('FT.CREATE', name, 'SCHEMA', 'x', 'TAG');
   await c.restart();
   t.equal(await count(c), 60);
-  await c.stopEngine();
+  await c.lifetime.stop();
   for (const name of ['dropped', 'replaced']) await a.call('FT.DROPINDEX', name);
   for (const name of ['replaced', 'new']) await b.call('FT.CREATE', name, 'SCHEMA', 'n', 'NUMERIC');
   await b.call('FT.ALIASADD', 'alias', 'replaced');

@@ -272,6 +272,11 @@ export class SearchIndex {
     return Math.max(database.keys.size - backfill.scanned, 0) + backfill.pending.length;
   }
 
+  /** For when `keyChanged` is about to be called for each key. @internal */
+  skipBackfill(): void {
+    this.backfill = null;
+  }
+
   /** Indexes one key, or scans for the next few. */
   backfillStep(): void {
     const { backfill, keyspace } = this;

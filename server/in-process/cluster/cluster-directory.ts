@@ -1,11 +1,13 @@
 /** The directory of an in-process cluster that keeps its data: a subdirectory for each node, and a file with the layout. */
 import { existsSync, readFileSync, rmdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
 import { SLOT_COUNT } from '../../../datatypes/store/slots/slots.js';
 import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { wholeNumber } from '../../../protocol/checks.js';
+import type { Config } from '../../config/config.js';
+import { directoryOfNode } from '../../startup/nodes.js';
 import { failure } from '../storage.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import type { ClusterMember } from './cluster-member.js';
@@ -24,6 +26,7 @@ interface LayoutFile {
 /** @internal */
 export class ClusterDirectory {
   layout: ClusterLayout;
+  private readonly config: Config;
   private readonly path: string;
   private readonly file: string;
   private readonly shards: number;
@@ -34,8 +37,9 @@ export class ClusterDirectory {
   private savedText = '';
   private isSaveDue = false;
 
-  constructor(path: string, shards: number, nodeCount: number) {
-    this.path = resolve(path);
+  constructor(config: Config, shards: number, nodeCount: number) {
+    this.config = config;
+    this.path = config.path('dir');
     this.file = join(this.path, LAYOUT_FILE);
     this.shards = shards;
     this.layout = newLayout(shards, nodeCount);
@@ -44,8 +48,8 @@ export class ClusterDirectory {
     while (hasNode(this.storedCount)) this.storedCount++;
   }
 
-  pathOf(index: number): string {
-    return join(this.path, `node-${index}`);
+  private pathOf(index: number): string {
+    return directoryOfNode(this.config, 'node', index);
   }
 
   /**

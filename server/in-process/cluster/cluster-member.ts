@@ -54,7 +54,7 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
     throw new Error('Cannot reset the server: it is a node of a cluster. Use cluster.reset()');
   }
 
-  protected override saveRole(): () => void {
+  override saveRole(): () => void {
     const saved = savedState(this.cluster.state);
     const ofModules = new Map(this.cluster.inMemory);
     const restoreLogin = this.saveLogin();
@@ -65,7 +65,7 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
   }
 
   /** While another node is closed or cut off, the cluster may not be able to settle. */
-  protected override async rejoin(): Promise<void> {
+  override async rejoin(): Promise<void> {
     const engines = this.nodes.map(({ engine }) => engine);
     const isReachable = (one: (typeof engines)[number]) =>
       !one.clients.isClosed && engines.every((other) => !this.network.isImpaired(one, other));

@@ -4,12 +4,17 @@
  * login, and no write can come between the two.
  */
 import { loopIterations } from '../../../datatypes/event-loop.js';
+import type { Database } from '../../../datatypes/keyspace/database.js';
+import { countKeysInSlot } from '../../../datatypes/keyspace/slot-keys.js';
+import type { Ref } from '../../../datatypes/store/arena.js';
+import { withData } from '../direct-access.js';
 import { createInternalClient } from '../internal-client.js';
 import { LocalConnection } from '../local-connection.js';
 import { handedOver, isHandingOver } from '../test-connection.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import { waitUntil } from '../wait.js';
 import { clusterOf, idOf, patienceOf } from './agreement.js';
+import { copyKey, deleteKeys } from './slot-keys.js';
 
 /** CLUSTER SETSLOT waits for replicas, so many slots move at a time. */
 const SLOTS_AT_ONCE = 50;
@@ -98,21 +103,12 @@ async function moveSlot(
 
 /** Moves a batch of keys. @returns How many have left the source. */
 function moveKeys(slot: number, db: number, from: ValkeyServer, to: ValkeyServer): number {
-  return from.inDatabase(db, (source) => {
-    const count = () => Number(source.run('CLUSTER', 'COUNTKEYSINSLOT', slot));
-    const before = count();
-    for (const key of source.list('CLUSTER', 'GETKEYSINSLOT', slot, KEYS_AT_ONCE)) {
-      // The key may have expired: the source must not answer with ASK then.
-      const [expireAtMs, payload] = source.unchecked((): [number, Uint8Array | null] => [
-        Math.max(0, Number(source.run('PEXPIRETIME', key))),
-        source.run('DUMP', key) as Uint8Array | null,
-      ]);
-      if (payload !== null) {
-        const restore = ['RESTORE-ASKING', key, expireAtMs, payload, 'REPLACE', 'ABSTTL'];
-        to.inDatabase(db, (target) => target.runAll(restore));
-      }
-      source.unchecked(() => source.run('DEL', key));
-    }
-    return before - count();
-  });
+  const source = from.engine.context.keyspace.databases[db] as Database;
+  if (countKeysInSlot(source, slot) === 0) return 0;
+  const copy = (ref: Ref) => {
+    to.run.internalClient.check(['RESTORE-ASKING', source.keyspace.entries.key(ref), 0, '']);
+    copyKey(source, ref, to.engine);
+  };
+  const move = () => deleteKeys(from.engine, source, slot, KEYS_AT_ONCE, copy);
+  return withData(from.engine, () => withData(to.engine, move));
 }

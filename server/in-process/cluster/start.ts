@@ -1,11 +1,13 @@
 /** Starts the servers of a test's cluster, each with its own ports and files. */
 
 import type { Clock } from '../../../datatypes/clock.js';
-import type { Command } from '../../../datatypes/command/command.js';
+import { persists } from '../../persistence/scratch-file.js';
+import { settingsOfNode, unloadedData } from '../../startup/nodes.js';
+import type { StartupPlan } from '../../startup/plan.js';
 import { DEFAULT_SHARDS } from '../data-options.js';
-import { type EngineOptions, type GivenConfig, givenValue, portsOfNode } from '../engine.js';
 import { LocalNetwork } from '../network/local-network.js';
 import type { ClusterOptions } from '../options.js';
+import { planWith } from '../plan.js';
 import { ClusterDirectory } from './cluster-directory.js';
 import { ClusterMember } from './cluster-member.js';
 import { newLayout } from './layout.js';
@@ -20,37 +22,30 @@ export interface StartedCluster {
   readonly ready: Promise<void>;
 }
 
-/** @internal */
+/** @param listed - The ports of the first nodes. Unless there are none, the remaining nodes get free ports. @internal */
 export function startNodes(
-  options: ClusterOptions & Pick<EngineOptions, 'owner'>,
+  plan: StartupPlan,
+  options: ClusterOptions,
   clock: Clock,
-  commands: readonly Command[],
+  listed: readonly number[] = [],
 ): StartedCluster {
-  const {
-    addresses = [],
-    data = {},
-    port,
-    replicas = 0,
-    shards = DEFAULT_SHARDS,
-    ...shared
-  } = options;
+  const { addresses = [], data = {}, port, replicas = 0, shards = DEFAULT_SHARDS } = options;
+  const { recordCommands, seed, tls } = options;
   const network = new LocalNetwork(clock);
-  const { config = {} } = options;
-  const sharesDir = !writesFiles(config);
+  const sharesDir = !persists(plan.config.values);
   const count = shards * (1 + replicas);
-  const dir = String(givenValue(config, 'dir') ?? '.');
-  const directory = sharesDir ? null : new ClusterDirectory(dir, shards, count);
-  const listed = options.owner?.nodePorts ?? [];
+  const directory = sharesDir ? null : new ClusterDirectory(plan.config, shards, count);
   const ports = Array.from({ length: count }, (_, i) =>
     listed.length > 0 ? listed[i] : port && port + i,
   );
-  const setupOf = (i: number) => ({
-    ...shared,
-    clock,
-    commands,
-    sharesDir,
-    config: configOf(config, i, ports, directory),
-  });
+  const setupOf = (i: number) => {
+    const settings = settingsOfNode(plan.config, sharesDir ? null : 'node', i, count);
+    let busPort = FIRST_BUS_PORT + i;
+    while (ports.includes(busPort)) busPort += count;
+    // An in-process server takes its port from its options.
+    settings.set('cluster-port', busPort).delete('port');
+    return { clock, plan: planWith(plan, settings), recordCommands, seed, sharesDir, tls };
+  };
   const nodes: ClusterMember[] = [];
   try {
     for (let i = 0; i < count; i++) {
@@ -62,6 +57,10 @@ export function startNodes(
     for (const node of nodes) void node.close();
     directory?.removeUnused();
     throw error;
+  }
+  if (!sharesDir || plan.parameters.includes('dir')) {
+    for (const text of unloadedData(plan.config, sharesDir ? 'none' : 'node'))
+      nodes[0]?.warnings.urgent(text);
   }
   const cluster = new ValkeyCluster(nodes, clock, network, data);
   const readerOf = (i: number) =>
@@ -82,33 +81,4 @@ export function startNodes(
     }
   };
   return { cluster, ready: begin() };
-}
-
-function writesFiles(given: GivenConfig): boolean {
-  const hasAof = /^(yes|true)$/i.test(String(givenValue(given, 'appendonly')));
-  return hasAof || Boolean(givenValue(given, 'save'));
-}
-
-function configOf(
-  given: GivenConfig,
-  index: number,
-  ports: readonly (number | undefined)[],
-  directory: ClusterDirectory | null,
-): GivenConfig {
-  const httpPort = Number(givenValue(given, 'http-port'));
-  // The console of each node connects to those of the others.
-  const origins = [
-    givenValue(given, 'http-origins') ?? '',
-    ...ports.map((_, i) => `:${httpPort + i}`),
-  ];
-  let busPort = FIRST_BUS_PORT + index;
-  while (ports.includes(busPort)) busPort += ports.length;
-  return {
-    ...given,
-    ...portsOfNode(given, index),
-    ...(httpPort > 0 && { 'http-origins': origins.join(' ').trim() }),
-    ...(directory && { dir: directory.pathOf(index) }),
-    'cluster-enabled': true,
-    'cluster-port': busPort,
-  };
 }

@@ -2,16 +2,18 @@
  * Moves loaded keys to the owners of their slots, before the nodes form a cluster, which would delete them. Such keys
  * remain when a cluster stops during a migration, or crashes between a migration and the next save.
  */
-import { scanKeys, slotsWithKeys } from '../../../datatypes/keyspace/slot-keys.js';
-import type { Ref } from '../../../datatypes/store/arena.js';
-import { copied } from '../../../protocol/bytes/byte-views.js';
-import type { ReplyValue } from '../../../protocol/reply-decoder.js';
-import type { RequestArgument } from '../../../protocol/request-writer.js';
+import {
+  countKeysInSlot,
+  slotsWithKeys,
+  visitKeysInSlot,
+} from '../../../datatypes/keyspace/slot-keys.js';
+import { NONE } from '../../../datatypes/store/arena.js';
+import type { Server } from '../../server.js';
+import { withData } from '../direct-access.js';
 import { failure } from '../storage.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import { type ClusterLayout, ownersIn } from './layout.js';
-
-const KEYS_AT_ONCE = 1000;
+import { copyKey, deleteKeys } from './slot-keys.js';
 
 /** @param sources - The nodes whose keys must not be lost. @internal */
 export function moveStrayKeys(
@@ -28,46 +30,32 @@ export function moveStrayKeys(
       (slot) => ownerOf(slot) !== from && !hiddenSlots?.has(slot),
     );
     if (slots.length === 0) continue;
-    for (const slot of slots) copySlot(slot, from, ownerOf(slot));
+    for (const slot of slots) copySlot(slot, from.engine, ownerOf(slot).engine);
     for (const owner of new Set(slots.map(ownerOf))) persist(owner);
-    for (const slot of slots) run(from, 0, 'CLUSTER', 'FLUSHSLOT', slot, 'SYNC');
+    withData(from.engine, () => {
+      for (const slot of slots) for (const one of databases) deleteKeys(from.engine, one, slot);
+    });
     persist(from);
   }
 }
 
 /** A key that the owner has too keeps its value there, unless the owner had not finished importing it. */
-function copySlot(slot: number, from: ValkeyServer, to: ValkeyServer): void {
-  const { databases, entries } = from.engine.context.keyspace;
-  const isIncomplete = to.engine.context.keyspace.hiddenSlots?.has(slot);
-  for (const database of databases.filter(({ keys }) => keys.size > 0)) {
-    const { id } = database;
-    let cursor = slot;
-    do {
-      const keys: Uint8Array[] = [];
-      const collect = (ref: Ref) => keys.push(copied(entries.key(ref)));
-      cursor = scanKeys(database, cursor, KEYS_AT_ONCE, collect, [slot, slot]);
-      for (const key of keys) {
-        if (!isIncomplete && run(to, id, 'EXISTS', key) === 1) continue;
-        const expireAtMs = Math.max(0, Number(run(from, id, 'PEXPIRETIME', key)));
-        const payload = run(from, id, 'DUMP', key) as Uint8Array | null;
-        if (payload !== null) run(to, id, 'RESTORE', key, expireAtMs, payload, 'REPLACE', 'ABSTTL');
-      }
-    } while (cursor !== 0);
-  }
-}
-
-function run(node: ValkeyServer, db: number, ...words: RequestArgument[]): ReplyValue {
-  return node.inDatabase(db, (client) => client.unchecked(() => client.runAll(words)));
+function copySlot(slot: number, from: Server, to: Server): void {
+  const { databases, entries } = from.context.keyspace;
+  const { databases: owned, hiddenSlots } = to.context.keyspace;
+  withData(to, () => {
+    for (const source of databases) {
+      visitKeysInSlot(source, slot, countKeysInSlot(source, slot), (ref) => {
+        const key = entries.key(ref);
+        const isThere = owned[source.id]?.peek(key, 0, key.length) !== NONE;
+        if (!isThere || hiddenSlots?.has(slot)) copyKey(source, ref, to);
+      });
+    }
+  });
 }
 
 function persist({ engine: { aof, context, rdbSave }, warnings }: ValkeyServer): void {
-  const { appendonly } = context.config.values;
-  const isWritten = appendonly ? aof.flush() && aof.diskError === null : rdbSave.save();
-  if (!isWritten)
-    throw failure(
-      'ERR_VALKEY_START',
-      `Cannot start a cluster: ${warnings.last}`,
-      rdbSave.lastFailure,
-    );
-  if (appendonly) aof.writer.syncNow();
+  if (context.config.values.appendonly ? aof.rewriteFromMemory() : rdbSave.save()) return;
+  const message = `Cannot start a cluster: ${warnings.last}`;
+  throw failure('ERR_VALKEY_START', message, rdbSave.lastFailure);
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/checks.js';
 import type { ReplyValue } from '../../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../../protocol/request-writer.js';
-import type { Checkpoint } from '../checkpoint.js';
+import { Checkpoint } from '../checkpoint.js';
 import { checkData } from '../load.js';
 import type { CloseOptions, DataOptions } from '../method-options.js';
 import type { LocalNetwork } from '../network/local-network.js';
@@ -81,7 +81,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
     await beginCluster(this.members, layout);
     this.initialView = viewOf(this.router.informed);
     await this.loadInitialData();
-    for (const node of this.nodes) node.markUnchanged();
+    for (const node of this.nodes) node.run.storage.markUnchanged();
   }
 
   private async loadInitialData(): Promise<void> {
@@ -160,8 +160,8 @@ export class ValkeyCluster<C extends Clock = Clock> {
     const { isAsAtStart } = this;
     for (const node of this.members) if (!node.isClosed) node.resetState(options);
     if (isAsAtStart) return this.loadInitialData();
-    await Promise.all(this.members.map((node) => node.stopEngine()));
-    await Promise.all(this.members.map((node) => node.startAnew()));
+    await Promise.all(this.members.map((node) => node.lifetime.stop()));
+    await Promise.all(this.members.map((node) => node.lifetime.startAnew()));
     await this.begin();
   }
 
@@ -172,7 +172,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
         "Cannot use reset: 'snapshot': a hook has changed the cluster's roles or slots. Use reset: false",
       );
     }
-    return this.nodes.map((node) => node.checkpoint());
+    return this.nodes.map(({ engine }) => new Checkpoint(engine));
   }
 
   /** As `reset`, but to the result of `checkpoints`. @internal */

@@ -72,14 +72,14 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
   }
 
   /** @internal */
-  protected override saveRole(): () => void {
+  override saveRole(): () => void {
     const state = this.engine.sentinel?.sentinel.state;
     const lines = state === undefined ? [] : configurationLines(state);
     return () => this.startService(lines.map(({ option, values }) => [option, ...values]));
   }
 
   /** @internal */
-  protected override rejoin(): Promise<void> {
+  override rejoin(): Promise<void> {
     return this.discover();
   }
 
@@ -127,7 +127,7 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
     // A coordinated failover needs the FAILOVER command on the primary.
     const isForced = before.isClosed || !before.engine.context.emulation.has({ since: '6.2.0' });
     const request = ['SENTINEL', 'FAILOVER', bytes, ...(isForced ? [] : ['COORDINATED'])];
-    this.inDatabase(0, (client) => client.runAll(request));
+    this.run.internalClient.runAll(request);
     await this.settled();
     const after = this.primaryOf(name);
     if (after === before)
@@ -175,7 +175,8 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
         if (other.setup.replicaOf === primary) servers.add(other);
     }
     for (const sentinel of peers) sentinel.engine.sentinel?.stop();
-    for (const server of [...servers, ...peers]) if (server.isClosed) await server.startAnew();
+    for (const server of [...servers, ...peers])
+      if (server.isClosed) await server.lifetime.startAnew();
     for (const server of servers) server.reset(options);
     for (const sentinel of peers) sentinel.resetState(options);
     const replicas = [...servers].filter(({ setup }) => setup.replicaOf !== undefined);

@@ -9,9 +9,10 @@ import { type CommandEntry, CommandTable } from '../../command-table/table.js';
 import { COMMANDS } from '../../commands/index.js';
 import { Config } from '../../config/config.js';
 import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
+import { StartupFailure } from '../../context/failures.js';
 import { VERSION } from '../../context/version.js';
 import { BUILT_IN_MODULES } from '../../modules/names.js';
-import { loadModules } from '../../modules/startup.js';
+import { importModules, loadModules } from '../../modules/startup.js';
 import {
   AofReplay,
   ReplayFailure,
@@ -83,14 +84,17 @@ export class Checker {
       commands: new CommandTable(COMMANDS),
       seed: undefined,
     });
-    server.modules.beforeImport = provideModuleApi;
     // With modules in the configuration, the check has exactly the modules of that server.
-    const builtIn = BUILT_IN_MODULES.map((name) => [name]);
-    if (await loadModules(server, modules.length > 0 ? modules : builtIn)) {
+    const lines = modules.length > 0 ? modules : BUILT_IN_MODULES.map((name) => [name]);
+    try {
+      loadModules(server, await importModules(config, lines, provideModuleApi));
       return new Checker(server);
+    } catch (error) {
+      if (!(error instanceof StartupFailure)) throw error;
+      error.logLines.forEach(warning);
+      await server.close();
+      throw new CheckFailure('Cannot load the modules, aborting...');
     }
-    await server.close();
-    throw new CheckFailure('Cannot load the modules, aborting...');
   }
 
   /** Begins the load of files that have `totalBytes` together. */

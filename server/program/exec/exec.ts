@@ -15,9 +15,9 @@ import { runCommand } from './command.js';
 import { environmentFor, routesOf } from './environment.js';
 import { checkAddresses, Hints } from './hints.js';
 import { checkIsolation, serveWorkers } from './isolation.js';
-import { listenPlanFor, WITHOUT_LISTEN } from './listen-plan.js';
+import { type ListenPlan, listenPlanFor, WITHOUT_LISTEN } from './listen-plan.js';
 import { consoleUrlOf, type RunningServer, saveAll, startServers } from './servers.js';
-import { setupOf } from './setup.js';
+import { type ExecSetup, setupOf } from './setup.js';
 import { RejectionSummary } from './summary.js';
 import { warmUp } from './warm-up.js';
 
@@ -90,20 +90,21 @@ async function startAll(
   args: ExecArguments,
   temporary: string,
 ): Promise<RunningServer[]> {
-  const planned = file.servers.map((described, i) => {
-    const setup = setupOf(described, i, args, temporary);
+  const planned: { setup: ExecSetup; listening: ListenPlan }[] = [];
+  for (const [i, described] of file.servers.entries()) {
+    const setup = await setupOf(described, i, args, temporary);
     if (args.isolates) checkIsolation(setup);
-    return { setup, plan: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN };
-  });
+    planned.push({ setup, listening: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN });
+  }
   await checkAddresses(
     file.servers.flatMap(addressesOf),
-    planned.flatMap(({ plan }) => plan.sockets),
+    planned.flatMap(({ listening }) => listening.sockets),
     tell,
   );
   const running: RunningServer[] = [];
   const timeline: ValkeyServer[] = [];
-  for (const { plan, setup } of planned)
-    running.push(await startServers(setup, plan, args, timeline));
+  for (const { listening, setup } of planned)
+    running.push(await startServers(setup, listening, timeline));
   for (const url of running.flatMap((one) => consoleUrlOf(one) ?? []))
     tell(`the console is at ${url}`);
   return running;
@@ -116,7 +117,7 @@ async function finish(
   code: number,
   summary: string,
 ): Promise<number> {
-  const isSaved = await saveAll(running);
+  const isSaved = await saveAll(running, tell);
   if (summary !== '') tell(summary);
   if (!isSaved) tell('the data could not be saved');
   const isRejected = args.failsOnRejections && summary !== '';

@@ -6,13 +6,11 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { type Clock, ManualClock, SystemClock } from '../../../datatypes/clock.js';
 import { collectGarbage } from '../../../datatypes/heap.js';
-import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
-import { configurationOf } from '../../in-process/checkpoint.js';
-import { givenValue } from '../../in-process/engine.js';
+import { Checkpoint } from '../../in-process/checkpoint.js';
+import { planWith } from '../../in-process/plan.js';
 import { waitUntil } from '../../in-process/wait.js';
-import { startServer, type ValkeyServer } from '../../index.js';
-import { copyData } from '../../persistence/copy-data.js';
+import { startPlanned, type ValkeyServer } from '../../index.js';
 import { distinct } from '../../redirect/address.js';
 import type { PortRoute, Routes } from '../../redirect/routes.js';
 import {
@@ -21,7 +19,7 @@ import {
   takeRequests,
   WORKER_POLL_MS,
 } from '../../redirect/worker-servers.js';
-import { type RunningServer, showTrueSettings } from './servers.js';
+import { onTimeline, type RunningServer, showTrueSettings } from './servers.js';
 import type { ExecSetup } from './setup.js';
 import { socketPaths } from './sockets.js';
 
@@ -30,19 +28,16 @@ const OWN_PARAMETERS = /^(bind|dir|http-port|port|unixsocket)$/;
 const MAX_GARBAGE_BYTES = 64 * 1024 * 1024;
 
 /** @throws {Error} When workers cannot have a copy of this server. */
-export function checkIsolation({ described, keepsData, options, settings }: ExecSetup): void {
-  const has = (name: 'replicaof' | 'rest-token' | 'tls-port') =>
-    !/^(0|no one|)$/i.test(
-      String(settings.get(name)?.text ?? givenValue(options.config, name) ?? ''),
-    );
+export function checkIsolation({ described, keepsData, options, plan }: ExecSetup): void {
+  const { replicaof, restToken, tlsPort } = plan.config.values;
   const [obstacle] = [
     keepsData && '--dir, because the data of workers is discarded',
     described.sentinel && 'a Sentinel',
     (options.shards ?? options.replicas) !== undefined &&
       'a cluster. To check hash slots, use --require-same-slot yes',
-    has('replicaof') && 'replicaof',
-    has('tls-port') && 'tls-port, which leads to the shared server',
-    has('rest-token') && 'the REST API, which leads to the shared server',
+    replicaof !== '' && 'replicaof',
+    tlsPort !== 0 && 'tls-port, which leads to the shared server',
+    restToken.length > 0 && 'the REST API, which leads to the shared server',
   ].filter(Boolean);
   if (obstacle) throw new Error(`Cannot combine --isolate with ${obstacle}`);
 }
@@ -95,15 +90,16 @@ export function serveWorkers(
 
 /** @param copies - The servers of the worker, to which this adds one. */
 async function startCopy(
-  { deployment, ownerOfCopy, setup }: RunningServer,
+  { deployment, setup }: RunningServer,
   dir: string,
   copies: ValkeyServer[],
 ): Promise<void> {
   const [{ clock, engine: original }] = deployment.nodes;
-  const config = { ...setup.options.config, dir, 'http-port': 0 };
-  const options = { ...setup.options, clock: copyOfClock(clock), config, data: {}, port: 0 };
-  const { server, ready } = startServer(options, undefined, ownerOfCopy(copies));
-  const { accounts, authentication, commands, context, modules } = server.engine;
+  const plan = planWith(onTimeline(setup.plan, copies), Object.entries({ dir, 'http-port': 0 }));
+  const options = { ...setup.options, clock: copyOfClock(clock), data: {}, port: 0 };
+  // A log lasts until the process exits, so copies share one.
+  const { server, ready } = startPlanned({ ...plan, openLog: () => original.context.log }, options);
+  const { accounts, authentication, context, modules } = server.engine;
   copies.push(server);
   await ready;
   await waitUntil('copy the server', () => original.context.busy && 'a script is running', {
@@ -112,14 +108,10 @@ async function startCopy(
   const loaded = modules.loaded.map(({ module }) => module.name);
   for (const { args, module, path } of original.modules.loaded)
     if (!loaded.includes(module.name)) modules.load({ args, module, path }, new Map());
-  copyData(server.engine, original);
-  modules.reportLoaded();
-  commands.withOriginalNames(() => {
-    for (const { body } of original.scripts.cache.all)
-      server.inDatabase(0, (client) => client.peek(['SCRIPT', 'LOAD', latin1(body)]));
-  });
-  const { roles, settings, users } = configurationOf(original);
+  const checkpoint = new Checkpoint(original);
+  const { roles, settings, users } = checkpoint.configuration;
   context.config.merge([...settings].filter(([name]) => !OWN_PARAMETERS.test(name)));
+  checkpoint.restoreTo(server.engine, { expiry: 'dates' });
   accounts.replaceAll({ roles, users });
   authentication.logins = original.authentication.logins;
   showTrueSettings(server, []);

@@ -1,27 +1,27 @@
 /** Decides which addresses get real sockets under `valkey-ts exec --listen`, and which node has which port. */
 import { DEFAULT_SHARDS } from '../../in-process/data-options.js';
-import { type EngineOwner, givenValue } from '../../in-process/engine.js';
+import type { ListedPorts } from '../../project/deployment.js';
 import { addressesOf } from '../../project/project-file.js';
 import { type Address, distinct, localPorts } from '../../redirect/address.js';
 import { DEFAULT_ADDRESS } from '../../redirect/variables.js';
 import type { ExecSetup } from './setup.js';
 import { isLocal } from './sockets.js';
 
-export interface ListenPlan extends Pick<EngineOwner, 'nodePorts' | 'sentinelPorts'> {
+export interface ListenPlan extends ListedPorts {
   readonly sockets: readonly Address[];
 }
 
 export const WITHOUT_LISTEN: ListenPlan = { sockets: [], nodePorts: [], sentinelPorts: [] };
 
-export function listenPlanFor(setup: Pick<ExecSetup, 'described' | 'options'>): ListenPlan {
-  const { described, options } = setup;
-  const { config, port } = options;
-  const tlsPort = Number(givenValue(config, 'tls-port'));
-  const path = givenValue(config, 'unixsocket');
+export function listenPlanFor(setup: ExecSetup): ListenPlan {
+  const { described, options, plan } = setup;
+  const { port } = options;
+  const { tlsPort } = plan.config.values;
+  const path = plan.config.path('unixsocket');
   const listed = localPorts(described.addresses).filter((one) => one !== tlsPort);
   const nodePorts = nodePortsOf(setup, listed);
   const sockets = [
-    ...(path ? [{ host: String(path), port: 0 }] : []),
+    ...(path ? [{ host: path, port: 0 }] : []),
     ...[...nodePorts, port, tlsPort].flatMap((one) =>
       one ? { host: 'localhost', port: one } : [],
     ),
@@ -36,7 +36,7 @@ export function listenPlanFor(setup: Pick<ExecSetup, 'described' | 'options'>): 
 }
 
 function nodePortsOf(
-  { described, options }: Pick<ExecSetup, 'described' | 'options'>,
+  { described, options }: ExecSetup,
   listed: readonly number[],
 ): readonly number[] {
   const { port, replicas, shards } = options;

@@ -1,101 +1,118 @@
 /** Combines the description of a server with the command line of `valkey-ts exec`, which overrides it. */
 
+import { writeSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { SystemClock } from '../../../datatypes/clock.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { checkOptions } from '../../../protocol/checks.js';
-import { Config, type Settings } from '../../config/config.js';
+import { COMMANDS } from '../../commands/index.js';
+import type { Config } from '../../config/config.js';
+import type { ParameterName } from '../../config/parameters/table.js';
 import { TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
-import { type GivenConfig, givenValue } from '../../in-process/engine.js';
 import type { ClusterOptions } from '../../in-process/options.js';
+import { planOf, planWith } from '../../in-process/plan.js';
+import type { LogWriter } from '../../log/log.js';
+import { LogOutput } from '../../log/output.js';
 import { builtInNamed } from '../../modules/names.js';
-import type { DescribedServer } from '../../project/project-file.js';
-import { resolveOptions } from '../../project/resolve-options.js';
+import { importModules } from '../../modules/startup.js';
+import { type DescribedServer, invalidServer } from '../../project/project-file.js';
+import type { StartupPlan } from '../../startup/plan.js';
+import { provideModuleApi } from '../module-api.js';
+import { makeLog } from '../program-log.js';
 import type { ExecArguments } from './arguments.js';
 
 /** Parameters that only the first server gets from the command line. */
 const ADDRESS = /^((tls-|http-)?port|unixsocket)$/;
 /** Parameters whose relative paths would start at `dir`. */
 const PATH = /^(aclfile|logfile|unixsocket|tls-.*-(file|dir))$/;
-/** Other parameters that are needed before an engine exists, or differ between nodes. */
-const LAYOUT =
-  /^(appendonly|cluster-enabled|cluster-port|dir|emulate|http-origins|primaryauth|save)$/;
 
 export interface ExecSetup {
   readonly described: DescribedServer;
-  readonly options: ClusterOptions;
-  /** The parameters of the command line that are not in `options`. Not every value survives a conversion to text. */
-  readonly settings: Settings;
-  readonly dir: string;
+  readonly plan: StartupPlan;
+  /** The options that are not part of the plan. */
+  readonly options: Pick<
+    ClusterOptions,
+    'clock' | 'data' | 'port' | 'replicas' | 'seed' | 'shards'
+  >;
   /** Whether `dir` outlasts the run. */
   readonly keepsData: boolean;
-  /** The words after each `loadmodule`. */
-  readonly modules: readonly (readonly string[])[];
 }
 
 /**
  * @param index - The position of the server in the file.
  * @param temporary - The directory for its files, unless `dir` is set.
  */
-export function setupOf(
+export async function setupOf(
   described: DescribedServer,
   index: number,
   args: ExecArguments,
   temporary: string,
-): ExecSetup {
-  const { modules = [], ...applied } = described.options;
+): Promise<ExecSetup> {
+  const options = { ...described.options, ...(index === 0 && topologyOf(described, args)) };
   const names: string[] = args.parameters.filter((name) => index === 0 || !ADDRESS.test(name));
-  const overrides = [...args.config.settings()].filter(([name]) => names.includes(name));
-  const isOption = (name: string) => [ADDRESS, PATH, LAYOUT].some((kind) => kind.test(name));
-  const texts = overrides
-    .filter(([name]) => isOption(name))
-    .map(([name]) => [name, args.config.path(name)]);
-  const { options } = resolveOptions<ClusterOptions>(
-    { applied },
-    { ...(index === 0 && topologyOf(described, args)), config: Object.fromEntries(texts) },
-  );
-  const given: GivenConfig = Object.fromEntries(
-    Object.entries(options.config ?? {}).filter(
-      ([name]) => isOption(name) || !names.includes(name),
-    ),
-  );
-  const givenDir = givenValue(given, 'dir')?.toString();
-  const keepsData = givenDir !== undefined;
-  const isShared = index > 0 && (!keepsData || names.includes('dir'));
-  const dir = join(givenDir ?? temporary, isShared ? `server-${index}` : '.');
-  const absolute = (path: string) => resolve(givenDir ?? '.', path);
-  const paths = Object.entries(given).filter(([name, path]) => PATH.test(name) && path !== '');
-  const config = {
-    loglevel: 'warning',
-    ...(keepsData && { save: new Config().text('save') }),
-    ...given,
-    ...Object.fromEntries(paths.map(([name, path]) => [name, absolute(String(path))])),
-    dir,
-  };
-  const port = Number(givenValue(given, 'port'));
-  // A lone node would have no slots, and no bus through which to get any.
-  const isLoneNode =
-    /^(yes|true)$/i.test(String(givenValue(given, 'cluster-enabled'))) &&
-    options.replicas === undefined;
-  return {
-    described,
-    options: {
-      ...(isLoneNode && { shards: 1 }),
-      ...options,
-      // This process has no fake timers.
-      ...(options.clock === 'timers' && { clock: 'system' }),
-      ...(port > 0 && { port }),
-      config,
-    },
-    settings: new Map(overrides.filter(([name]) => !isOption(name))),
-    dir,
-    keepsData,
-    modules: [...args.directives.loadmodule, ...modules.map((name) => [String(name)])].map(
-      ([path = '', ...words]) => [
-        builtInNamed(path) ? path : byteString(absolute(fromByteString(path))),
-        ...words,
-      ],
-    ),
-  };
+  const overrides = new Map([...args.config.settings()].filter(([name]) => names.includes(name)));
+  try {
+    const given = planOf(options, COMMANDS, overrides);
+    const { config, parameters } = given;
+    for (const setting of args.config.moduleSettings) config.moduleSettings.set(...setting);
+    const keepsData = parameters.includes('dir');
+    const isShared = index > 0 && (!keepsData || names.includes('dir'));
+    const dir = join(
+      keepsData ? config.path('dir') : temporary,
+      isShared ? `server-${index}` : '.',
+    );
+    const lines = args.directives.loadmodule.map(([path = '', ...words]) => [
+      builtInNamed(path) ? path : byteString(resolve(config.path('dir'), fromByteString(path))),
+      ...words,
+    ]);
+    const imported = await importModules(config, lines, provideModuleApi);
+    const plan = {
+      ...planWith(given, [...defaultsFor(given), ['dir', dir]]),
+      directives: args.directives,
+      modules: [...imported, ...given.modules],
+      openLog,
+    };
+    const { clusterEnabled, port } = config.values;
+    return {
+      described,
+      plan,
+      options: {
+        // A lone node would have no slots, and no bus through which to get any.
+        ...(clusterEnabled && options.replicas === undefined && { shards: 1 }),
+        ...options,
+        // This process has no fake timers.
+        ...(options.clock === 'timers' && { clock: 'system' }),
+        ...(parameters.includes('port') && port > 0 && { port }),
+      },
+      keepsData,
+    };
+  } catch (cause) {
+    throw failureOf(described, cause);
+  }
+}
+
+/** Names the entry of the file, if the server has one. */
+export function failureOf(described: DescribedServer, cause: unknown): unknown {
+  return described.origin === '' ? cause : invalidServer(described, cause);
+}
+
+/** The defaults of `exec`, and paths that stay valid when each server gets its own `dir`. */
+function defaultsFor({ config, parameters }: StartupPlan): Map<ParameterName, string> {
+  const settings = new Map<ParameterName, string>([['loglevel', 'warning']]);
+  if (parameters.includes('dir')) settings.set('save', config.parameterOf('save').default);
+  for (const name of parameters) {
+    settings.delete(name);
+    if (PATH.test(name) && config.text(name) !== '')
+      settings.set(name, resolve(config.path('dir'), config.path(name)));
+  }
+  return settings;
+}
+
+function openLog(config: Config): LogWriter {
+  const standardError = () => new LogOutput((bytes) => writeSync(2, bytes));
+  const log = makeLog(config.values, new SystemClock(), undefined, standardError);
+  config.onChange('loglevel', () => log.updateLevel());
+  return log;
 }
 
 function topologyOf({ origin, sentinel }: DescribedServer, { shardLines }: ExecArguments) {

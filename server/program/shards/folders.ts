@@ -14,9 +14,10 @@ import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { readTextFile } from '../../../persistence/text-file.js';
 import type { Config } from '../../config/config.js';
+import { directoryOfNode, unloadedData } from '../../startup/nodes.js';
 import type { ReportedOffset } from '../shard-node.js';
 import { type ShardOptions, ShardsRefused } from './options.js';
-import { folderOf, type PlannedNode } from './plan.js';
+import type { PlannedNode } from './plan.js';
 
 /** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
 const RDB_HEAD_BYTES = 4096;
@@ -95,7 +96,7 @@ export function haveRun(
 ): boolean {
   const dir = config.path('dir');
   let folders = 0;
-  while (existsSync(folderOf(config, folders))) folders++;
+  while (existsSync(directoryOfNode(config, 'shard', folders))) folders++;
   const missing = nodes.filter(({ nodesFile }) => !existsSync(nodesFile));
   const isNew = missing.length === nodes.length;
   if (!isNew && (folders > nodes.length || missing.some(({ folder }) => !existsSync(folder)))) {
@@ -126,6 +127,7 @@ export function haveRun(
   }
   if (single !== undefined)
     warn(`${single} belongs to a single server: these nodes do not load it.`);
+  for (const text of unloadedData(config, 'shard')) warn(text);
   return !isNew;
 }
 

@@ -10,6 +10,7 @@ import { busPort, ownPorts } from '../../cluster/own-settings.js';
 import type { Config } from '../../config/config.js';
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues, ParameterName } from '../../config/parameters/table.js';
+import { directoryOfNode, NODE_PORTS, settingsOfNode } from '../../startup/nodes.js';
 import { type ShardOptions, ShardsRefused } from './options.js';
 
 /** One node: a process. */
@@ -29,20 +30,6 @@ export interface PlannedNode {
 
 const MAX_PORT = 65_535;
 
-/** Each node has the next one of these, unless it is 0. */
-const PORTS: readonly ParameterName[] = [
-  'port',
-  'tls-port',
-  'http-port',
-  'cluster-port',
-  'cluster-announce-port',
-  'cluster-announce-tls-port',
-  'cluster-announce-bus-port',
-  'cluster-announce-client-port',
-  'cluster-announce-client-tls-port',
-  'replica-announce-port',
-];
-
 /** Files that all nodes share. A relative name begins at `dir`, unless the node's folder has a file of that name. */
 const SHARED_FILES: readonly ParameterName[] = [
   'aclfile',
@@ -54,11 +41,6 @@ const SHARED_FILES: readonly ParameterName[] = [
   'tls-dh-params-file',
   'tls-key-file',
 ];
-
-/** The folder of node `index`. */
-export function folderOf(config: Config, index: number): string {
-  return join(config.path('dir'), `shard-${index}`);
-}
 
 /**
  * The nodes have ports from the configured one up, and share `maxmemory`. With TLS alone, `config` gets `tls-cluster`
@@ -101,7 +83,7 @@ export function planNodes(config: Config, options: ShardOptions): readonly Plann
 
 function planNode(config: Config, options: ShardOptions, index: number): PlannedNode {
   const { values } = config;
-  const folder = folderOf(config, index);
+  const folder = directoryOfNode(config, 'shard', index);
   const nodesFile = nodesFileIn(folder, config.path('cluster-config-file'));
   const settings = ownSettings(config, options, index);
   if (nodesFile !== resolve(folder, config.path('cluster-config-file'))) {
@@ -114,7 +96,7 @@ function planNode(config: Config, options: ShardOptions, index: number): Planned
     tls: tls && tls + index,
     bus: bus + index,
   });
-  const names = [...settings.keys(), ...PORTS];
+  const names = [...settings.keys(), ...NODE_PORTS];
   return {
     args: [...pairs, '--shard-node', ...new Set(names)],
     port: (values.port || values.tlsPort) + index,
@@ -140,25 +122,10 @@ function ownSettings(
   index: number,
 ) {
   const { values } = config;
-  const folder = folderOf(config, index);
-  const settings = new Map<ParameterName, string | number>([
-    ['cluster-enabled', 'yes'],
-    ['daemonize', 'no'],
-    ['supervised', 'no'],
-    ['pidfile', ''],
-    ['dir', folder],
-  ]);
-  for (const name of PORTS) {
-    if (config.text(name) !== '0') settings.set(name, Number(config.text(name)) + index);
-  }
-  if (values.httpPort !== 0) {
-    // The console of each node connects to those of the others.
-    const ports = Array.from({ length: shards * (1 + replicas) }, (_, i) => values.httpPort + i);
-    settings.set(
-      'http-origins',
-      [...values.httpOrigins, ...ports.map((port) => `:${port}`)].join(' '),
-    );
-  }
+  const folder = directoryOfNode(config, 'shard', index);
+  const count = shards * (1 + replicas);
+  const settings = settingsOfNode(config, 'shard', index, count);
+  settings.set('daemonize', 'no').set('supervised', 'no').set('pidfile', '');
   for (const name of SHARED_FILES) {
     const path = config.path(name);
     if (path !== '' && !existsSync(resolve(folder, path))) {
@@ -173,7 +140,7 @@ function ownSettings(
     settings.set('repl-diskless-sync-max-replicas', replicas);
   }
   if (values.maxmemory > 0) {
-    settings.set('maxmemory', Math.ceil(values.maxmemory / (shards * (1 + replicas))));
+    settings.set('maxmemory', Math.ceil(values.maxmemory / count));
   }
   return settings;
 }

@@ -19,7 +19,7 @@ import type { ContextParts } from '../../context/context.js';
 import type { Executor } from '../../execution/executor.js';
 import type { Gate } from '../../execution/gate.js';
 import type { Modules } from '../../modules/modules.js';
-import { copyData } from '../../persistence/copy-data.js';
+import { readCopy, writeCopy } from '../../persistence/copy-data.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
 import type { DebugSessionParts } from './session.js';
 
@@ -98,7 +98,9 @@ export function copyOf(original: DebuggedServer, make: MakeServer): DebuggedServ
   copy.modules.copyFrom(original.modules);
   copy.scripts.mayCallAll = original.scripts.mayCallAll;
   copy.lifecycle.start();
-  copyData(copy, original);
+  readCopy(writeCopy(original), { keyspace: copy.context.keyspace }, (code) =>
+    copy.scripts.functions.loadFromFile(code, false),
+  );
   return copy;
 }
 

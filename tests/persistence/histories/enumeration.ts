@@ -6,6 +6,7 @@ import type { Test } from 'tap';
 import { ManualClock } from '../../../datatypes/clock.js';
 import { AofEncoder } from '../../../persistence/aof/encoder.js';
 import { Snapshot } from '../../../persistence/snapshot.js';
+import { ModuleFormats } from '../../../persistence/values/module.js';
 import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { ReplyError } from '../../../protocol/reply-decoder.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
@@ -203,7 +204,7 @@ export class Enumeration {
         peek(original, database, 'pexpiretime', key),
       ]),
     );
-    return replyText([keys, this.writer.auxiliaryRequests.map(Object.values)]);
+    return replyText([keys, this.auxiliaryRequests.map(Object.values)]);
   }
 
   private check(history: readonly string[], expected: string, isNew: boolean): void {
@@ -240,12 +241,16 @@ export class Enumeration {
     compare('RESTORE', target, () => this.restore());
   }
 
+  private get auxiliaryRequests() {
+    return this.original.context.keyspace.singleton(ModuleFormats).auxiliaryRequests();
+  }
+
   private restore(): void {
     const { original, restorer } = this;
     restorer.run('FLUSHALL', 'SYNC');
-    for (const { database, words } of this.writer.auxiliaryRequests) {
+    for (const { database, words } of this.auxiliaryRequests) {
       restorer.select(database);
-      restorer.unchecked(() => restorer.runAll(words));
+      restorer.runAll(words);
     }
     for (const database of DATABASES) {
       restorer.select(database);

@@ -71,7 +71,7 @@ async function exchange(t, peer: RunningReference, domain: Domain, takesOurPaylo
   const failures: string[] = [];
 
   const send = async (history: readonly string[], key: string, payload: Uint8Array) => {
-    const type = original.text('TYPE', key);
+    const type = original.run('TYPE', key);
     if (type === 'none') return;
     const reads = READS[type](key);
     const found = await ask(peer, [['RESTORE', key, '0', payload, 'REPLACE'], ...reads]);

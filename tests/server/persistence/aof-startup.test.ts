@@ -8,7 +8,7 @@ import { CommandTable } from '../../../server/command-table/table.js';
 import { COMMANDS } from '../../../server/commands/index.js';
 import { Config } from '../../../server/config/config.js';
 import { BUILT_IN_MODULES } from '../../../server/modules/names.js';
-import { loadModules } from '../../../server/modules/startup.js';
+import { importModules, loadModules } from '../../../server/modules/startup.js';
 import { LoadFailure } from '../../../server/persistence/loading.js';
 import { Server } from '../../../server/server.js';
 import { peek } from '../../helpers/contents.js';
@@ -41,9 +41,12 @@ async function start(t: Test, files: Record<string, Uint8Array | null>, settings
   const log = { debug() {}, verbose() {}, notice() {}, warning: (line) => warnings.push(line) };
   const server = new Server({ config, clock, log, seed: 1, commands: new CommandTable(COMMANDS) });
   t.teardown(() => server.close());
-  await loadModules(
+  loadModules(
     server,
-    BUILT_IN_MODULES.map((name) => [name]),
+    await importModules(
+      server.context.config,
+      BUILT_IN_MODULES.map((name) => [name]),
+    ),
   );
   let hasStarted: boolean | undefined;
   server.lifecycle.startFromDisk().then(

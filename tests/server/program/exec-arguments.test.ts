@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { planOf } from '../../../server/in-process/plan.js';
 import { listenPlanFor } from '../../../server/program/exec/listen-plan.js';
 import { splitArguments } from '../../../server/program/exec/split-arguments.js';
 import { addressKey, readAddress } from '../../../server/redirect/address.js';
@@ -66,7 +67,7 @@ t.test('nodes take the listed ports, and other hosts get no socket', async (t) =
     [{ ...listed, sentinel }, { replicas: 1 }, [3, 2], '3 2 /s 9'],
   ];
   for (const [described, options, ...expected] of cases) {
-    const { nodePorts, sockets } = listenPlanFor({ described, options });
+    const { nodePorts, sockets } = listenPlanFor({ described, options, plan: planOf(options, []) });
     t.strictSame(
       [nodePorts, sockets.map(addressKey).join(' ').replaceAll('localhost:', '')],
       expected,

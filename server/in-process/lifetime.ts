@@ -1,0 +1,258 @@
+/** Starts, restarts and stops the engines of one in-process server. */
+import { queueMicrotask } from '../../datatypes/event-loop.js';
+import { TimersClock } from '../../datatypes/timers-clock.js';
+import { ownError, withOwnErrors } from '../../protocol/own-error.js';
+import { persists } from '../persistence/scratch-file.js';
+import { currentRun } from '../redirect/inheritance.js';
+import { reportServer } from '../redirect/run-directory.js';
+import type { Server } from '../server.js';
+import { unloadedData } from '../startup/nodes.js';
+import { testFile } from './connection/test-file.js';
+import { withData } from './direct-access.js';
+import { EngineRun, type EngineSetup } from './engine-run.js';
+import { GuardedDisk } from './guarded-disk.js';
+import type { Interception } from './interception.js';
+import type { CloseOptions, Stopped } from './method-options.js';
+import type { NetworkMember } from './network/member.js';
+import type { PortOptions, Ports } from './ports.js';
+import { flush, restore } from './restore.js';
+import { checkFit, needsOf, Snapshot } from './snapshot.js';
+import { failure, ignoredSettings } from './storage.js';
+import { Warnings } from './warnings.js';
+import type { RestSetup, WebPorts } from './web-ports.js';
+
+/** @internal */
+export interface LifetimeSetup extends EngineSetup, PortOptions {
+  readonly onWarning?: ((message: string) => void) | undefined;
+  readonly rest?: RestSetup | undefined;
+  readonly seed?: number | undefined;
+}
+
+/** The parts of a `ValkeyServer` that outlast its engines. */
+interface Owner {
+  readonly ports: Ports;
+  readonly web: WebPorts;
+  readonly installed: Interception | null;
+  /** Gives the engine of a restart the custom commands and the interception of requests. */
+  equip(engine: Server): void;
+  /** Called when an engine has stopped. Returns what gives the next one the same role. */
+  saveRole(): () => void;
+  /** Resolves when a server that has restarted is back in its topology. */
+  rejoin(): Promise<void>;
+}
+
+/** @internal */
+export class Lifetime {
+  readonly warnings = new Warnings();
+  readonly member: NetworkMember;
+  run: EngineRun;
+  /** Whether the engine of a restart is being filled, which no client may see. */
+  isRestarting = false;
+  pendingRestarts = 0;
+  private readonly owner: Owner;
+  private readonly setup: LifetimeSetup;
+  private readonly disk = new GuardedDisk((message) => this.warnings.urgent(message));
+  private starts = 0;
+  /** Each call of `close` puts a new object here, which cancels the restarts that were requested before. */
+  private lastClose: CloseOptions = {};
+  private lastRestart: Promise<unknown> = Promise.resolve();
+  /** Cancels that the end of the test file closes the server. */
+  private outliveFile = () => {};
+
+  constructor(owner: Owner, setup: LifetimeSetup) {
+    this.owner = owner;
+    this.setup = setup;
+    this.member = setup.network.join();
+    this.warnings.report = (message, isUrgent) => this.warn(message, isUrgent);
+    this.run = this.newRun();
+    this.member.server = owner;
+  }
+
+  /** Whether the files in `dir` are this server's own. */
+  get hasFiles(): boolean {
+    const { config, parameters } = this.setup.plan;
+    return config.values.appendonly || parameters.includes('dir');
+  }
+
+  private newRun(): EngineRun {
+    const { disk, member, setup, warnings: log } = this;
+    // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
+    const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
+    const seed = setup.seed === undefined ? undefined : setup.seed + shift;
+    const exit = (code: number) => this.exit(code);
+    const run = withOwnErrors(() => new EngineRun(setup, { disk, log, member, seed, exit }));
+    reportServer(currentRun(), run.engine.context.rejections);
+    this.outliveFile();
+    this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
+    return run;
+  }
+
+  /** The first startup. @param fill - Adds to the data of the files. */
+  begin(fill: () => void): Promise<void> {
+    const { hasFiles, run, setup } = this;
+    const { cluster, context, primaryLink, rdbSave } = run.engine;
+    for (const text of ignoredSettings(run.engine, hasFiles)) this.warn(text, true);
+    if (hasFiles && !setup.sharesDir) this.disk.watch(rdbSave.path);
+    if (hasFiles && cluster === null)
+      for (const text of unloadedData(context.config, null)) this.warnings.urgent(text);
+    return this.start(hasFiles, fill, () => primaryLink.start());
+  }
+
+  /**
+   * Loads the data, listens, and takes up a role. Without files to load, all that is done before this function returns.
+   * The server may save only when it has its whole dataset.
+   */
+  private async start(loadsFiles: boolean, fill: () => void, join: () => void): Promise<void> {
+    const { lastClose, member, owner, run, setup } = this;
+    const { ports, web } = owner;
+    const openingRest = setup.rest && web.openRest(setup.rest);
+    // A failure is thrown below, where the promise is awaited.
+    openingRest?.catch(() => {});
+    if (loadsFiles) await run.storage.load();
+    else run.engine.lifecycle.start();
+    if (this.isRestarting) this.checkWanted(lastClose);
+    fill();
+    const opening = ports.open(
+      ports.bound.length > 0 ? ports.bound : ports.wanted(setup, member.ownHost),
+    );
+    if (opening !== null) await opening;
+    if (this.hasFiles) run.storage.own();
+    join();
+    if (openingRest !== undefined) await openingRest;
+    if (web.isConfigured) await web.openConfigured();
+  }
+
+  /** Restarts follow each other. */
+  async restart(keepsData: boolean): Promise<void> {
+    const { lastClose, owner } = this;
+    const restart = async () => {
+      const { capacity, engine } = this.run;
+      if (keepsData) checkFit('restart the server', needsOf(engine), capacity);
+      await this.stop();
+      this.checkWanted(lastClose);
+      await this.startAnew(keepsData, owner.saveRole());
+    };
+    const restarted = this.pendingRestarts++ === 0 ? restart() : this.lastRestart.then(restart);
+    const rejoined = restarted.finally(() => this.pendingRestarts--).then(() => owner.rejoin());
+    this.lastRestart = rejoined.catch(() => {});
+    await rejoined;
+  }
+
+  /**
+   * Replaces the engine, which has stopped. If the next one fails before it serves, this one stays, closed: a later restart
+   * finds its data and its role.
+   */
+  async startAnew(keepsData = false, restoreRole = () => {}): Promise<void> {
+    const { lastClose, owner, run: previous } = this;
+    const { context, primaryStream } = previous.engine;
+    const { appendonly } = this.setup.plan.config.values;
+    // After an unfinished load or full sync, only the files have a whole dataset.
+    const isWhole = !context.dataset.isLoading && !context.dataset.isDropped;
+    const isInMemory = keepsData && isWhole && !(appendonly && context.config.values.appendonly);
+    const position = keepsData && isWhole ? primaryStream.position : null;
+    let fallback: EngineRun | null = previous;
+    this.isRestarting = true;
+    try {
+      const snapshot = isInMemory ? Snapshot.take(previous.engine) : null;
+      this.run = this.newRun();
+      const { engine } = this.run;
+      const fill = () => {
+        if (snapshot !== null) restore(engine, snapshot, { expiry: 'unchanged' });
+        else if (!keepsData) flush(engine);
+      };
+      const join = () => {
+        fallback = null;
+        owner.ports.reclaim();
+        restoreRole();
+        // As from an RDB file: a partial resync is then enough, and it tells the replicas which keys have expired.
+        if (position !== null) engine.primaryLink.resume(position);
+        withData(engine, () => engine.keyspaceHooks.expireAll());
+        engine.resetStats();
+      };
+      owner.equip(engine);
+      await this.start(appendonly || (keepsData && !isWhole && this.hasFiles), fill, join);
+      this.checkWanted(lastClose);
+    } catch (error) {
+      if (fallback !== null) await this.returnTo(previous);
+      await this.closeAnyway(this.lastClose === lastClose ? {} : this.lastClose);
+      throw ownError(error);
+    } finally {
+      this.isRestarting = false;
+    }
+  }
+
+  private async returnTo(previous: EngineRun): Promise<void> {
+    await this.stop({ reason: 'close' });
+    previous.stopped = Promise.resolve({ reason: 'close' });
+    this.run = previous;
+  }
+
+  private checkWanted(lastClose: CloseOptions): void {
+    if (this.lastClose !== lastClose) throw new Error('Cannot restart the server: it was closed');
+  }
+
+  /** @throws {Error} When the data cannot be saved. */
+  async close(options?: CloseOptions): Promise<void> {
+    const { ports, web } = this.owner;
+    const { storage } = this.run;
+    // Callers pass this method to hooks and events, whose arguments are not options.
+    const save = options?.save !== false;
+    this.lastClose = { save };
+    if (save && storage.mustSave) await storage.saveAndStop();
+    storage.endRestart(save);
+    this.outliveFile();
+    ports.release();
+    web.closeRest();
+    await this.stop({ reason: 'close' });
+    for (const one of web.consoles) one.closeIfAllDown();
+  }
+
+  /** Saves if that is possible, for callers that cannot leave the server running. */
+  private closeAnyway(options?: CloseOptions): Promise<void> {
+    return this.close(options).catch(() => this.close({ save: false }));
+  }
+
+  /**
+   * Like `close`, after the end of the test file. Its clients are not told: they would reconnect or emit errors, and
+   * nothing handles those any more. A socket stays open until its client closes it.
+   */
+  private closeUnnoticed(): void {
+    const { clock } = this.setup;
+    if (clock instanceof TimersClock) clock.leaveGlobals();
+    this.owner.installed?.events.removeAllListeners();
+    this.run.forgetClients();
+    this.owner.web.leave();
+    void this.closeAnyway();
+  }
+
+  /** As `close` without a save, but the addresses stay with the server, which refuses connections to them. */
+  async stop(why: Stopped = { reason: 'restart' }): Promise<void> {
+    this.member.engine = null;
+    this.owner.web.closeConfigured();
+    await this.run.stop(why);
+    this.owner.installed?.faults.abandon();
+  }
+
+  private exit(code: number): void {
+    const { engine, storage } = this.run;
+    if (code === 0) return void this.stop({ reason: storage.isSaving ? 'close' : 'shutdown' });
+    const message = `The server has stopped: ${this.warnings.last}`;
+    const error = failure('ERR_VALKEY_STOPPED', message, engine.context.shutdown.cause);
+    void this.stop({ reason: 'error', error });
+    this.run.dropClients();
+  }
+
+  /** Passes a warning to the application, after the command that has caused it. */
+  private warn(message: string, isWanted = this.keepsData): void {
+    const { onWarning } = this.setup;
+    if (onWarning !== undefined) queueMicrotask(() => onWarning(message));
+    else if (isWanted && this.warnings.output === null)
+      process.emitWarning(message, 'ValkeyWarning');
+  }
+
+  /** A warning may come while the first engine is being made. */
+  private get keepsData(): boolean {
+    const run: EngineRun | undefined = this.run;
+    return run !== undefined && persists(run.engine.context.config.values);
+  }
+}
