@@ -164,12 +164,15 @@ export class Lifetime {
         fallback = null;
         owner.ports.reclaim();
         restoreRole();
-        // As from an RDB file: a partial resync is then enough, and it tells the replicas which keys have expired.
+        // As from an RDB file: a partial resync is then enough.
         if (position !== null) engine.primaryLink.resume(position);
+        engine.expiryPolicy.hold('restart', false);
         withData(engine, () => engine.keyspaceHooks.expireAll());
         engine.resetStats();
       };
       owner.equip(engine);
+      // Keys must not expire before the server has its role, and can tell its replicas.
+      engine.expiryPolicy.hold('restart', true);
       await this.start(appendonly || (keepsData && !isWhole && this.hasFiles), fill, join);
       this.checkWanted(lastClose);
     } catch (error) {

@@ -1,6 +1,7 @@
 /** Replicas in a test's process. They are in sync from the start, and tell when they are again. */
 import type { Endpoint } from '../context/listen.js';
 import type { Server } from '../server.js';
+import { withData } from './direct-access.js';
 import { findLogin, type ServerWithUsers } from './login.js';
 import type { LocalNetwork } from './network/local-network.js';
 import { restore } from './restore.js';
@@ -33,8 +34,10 @@ export function followFromStart(replica: ReplicatingServer, primary: Replicating
         'Add one to `users`, or set primaryuser and primaryauth in `config`',
     );
   }
-  const snapshot = Snapshot.take(primary.engine);
-  const position = primary.engine.replication.positionForReplica();
+  const { position, snapshot } = withData(primary.engine, () => ({
+    position: primary.engine.replication.positionForReplica(),
+    snapshot: Snapshot.take(primary.engine),
+  }));
   restore(replica.engine, snapshot, { expiry: 'unchanged' });
   const { primaryLink } = replica.engine;
   primaryLink.setPrimary(address);

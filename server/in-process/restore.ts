@@ -169,6 +169,8 @@ function reportContents(server: Server, adds: boolean): void {
   const { effects, keyspace } = server.context;
   const propagate = (words: Words, id = 0) =>
     effects.propagateBefore(keyspace.databases[id] as Database, words, Destination.replicas);
+  // Also if only the functions have changed.
+  effects.dirty++;
   for (const words of FLUSH) propagate(words);
   for (const code of server.scripts.functions.sources) propagate(['FUNCTION', 'LOAD', code]);
   for (const { database, words } of keyspace.singleton(ModuleFormats).auxiliaryRequests())

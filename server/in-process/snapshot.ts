@@ -32,7 +32,7 @@ export class Snapshot {
     const { clock, keyspace } = server.context;
     this.dateMs = clock.now();
     this.expiredBeforeMs = expiredBefore(clock);
-    this.size = keyspace.databases.reduce((sum, database) => sum + countKeys(database), 0);
+    this.size = keyspace.databases.reduce((sum, database) => sum + this.countKeys(database), 0);
     this.needs = needsOf(server);
     this.rdb = writeCopy(server);
   }
@@ -43,14 +43,16 @@ export class Snapshot {
       throw new Error('Cannot copy the data: the server has not finished loading it');
     return withData(server, () => new Snapshot(server));
   }
-}
 
-function countKeys(database: Database): number {
-  let count = countVisibleKeys(database);
-  database.expires.forEach((ref) => {
-    if (database.hasExpired(ref) && !database.keyspace.isHidden(ref)) count--;
-  });
-  return count;
+  private countKeys(database: Database): number {
+    const { keyspace } = database;
+    let count = countVisibleKeys(database);
+    database.expires.forEach((ref) => {
+      if (keyspace.entries.expireAtMs(ref) < this.expiredBeforeMs && !keyspace.isHidden(ref))
+        count--;
+    });
+    return count;
+  }
 }
 
 /** @internal */

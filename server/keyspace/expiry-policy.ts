@@ -12,7 +12,7 @@ import type { ServerContext } from '../context/context.js';
 import type { Maxmemory } from './maxmemory.js';
 
 /** A reason for not deleting expired keys in the background. */
-export type ExpiryHold = 'loading' | 'pause' | 'script';
+export type ExpiryHold = 'loading' | 'pause' | 'restart' | 'script';
 
 export class ExpiryPolicy {
   /** Whether the policy differs from client to client: `choose` must then be called before each command. */

@@ -528,6 +528,8 @@ export class Replication implements ReplicasHost {
   resume({ id, offset }: ReplicationPosition): void {
     const { ids, isReplica } = this;
     ids.reset(id);
+    // The files may have had a position too, whose buffer is about to be freed.
+    this.detachSink();
     const buffer = this.openBuffer(offset);
     if (isReplica) return;
     ids.shift(this.newId(), offset);

@@ -1,6 +1,6 @@
 /** `require-same-slot`, `require-declared-keys` and `disabled-commands`, and how rejections are reported. */
 import t from 'tap';
-import { createServer } from '../../../server/index.js';
+import { createCluster, createServer } from '../../../server/index.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { wordsOf } from '../../helpers/version-requests.js';
 
@@ -41,6 +41,28 @@ t.test('require-same-slot', async (t) => {
   t.match(await run('EVAL "#!lua flags=no-cluster\nreturn 1" 0'), /^-ERR .*'no-cluster' flag/);
   t.equal(await run('CONFIG SET require-same-slot no; MSET a 1 b 2'), 'OK');
   t.match(await run('GET a; CONFIG SET require-same-slot yes; MGET a b'), /^-CROSSSLOT/);
+});
+
+t.test('require-same-slot also counts the errors of a cluster itself', async (t) => {
+  const cluster = await createCluster({ shards: 1, config: { 'require-same-slot': true } });
+  t.teardown(() => cluster.close());
+  const [node] = cluster.nodes;
+  const client = node.client();
+  const errorOf = (line) => refusalOf(client.call(...wordsOf(line)));
+  t.match(await errorOf('MSET a 1 b 2'), /^CROSSSLOT/);
+  for (const line of ['MULTI', 'SET a 1', 'SET b 2']) await client.call(...wordsOf(line));
+  t.match(await errorOf('EXEC'), /^CROSSSLOT/);
+  t.match(await errorOf(`EVAL "return redis.call('DEL', 'a', 'b')" 0`), /non local key/);
+  t.match(await errorOf(`EVAL "#!lua\nreturn redis.call('GET', 'b')" 1 a`), /same slot/);
+  t.match(await errorOf('SORT a BY w*'), /denied in Cluster mode/);
+  t.match(await errorOf('EVAL "#!lua flags=no-cluster\nreturn 1" 0'), /'no-cluster' flag/);
+  await client.call('CONFIG', 'SET', 'require-same-slot', 'no');
+  t.match(await errorOf('MGET a b'), /^CROSSSLOT/);
+  t.match(await errorOf('SORT a BY w*'), /denied in Cluster mode/);
+  t.strictSame(
+    [...node.engine.context.rejections.all].map(({ command, count }) => `${count} ${command}`),
+    ['1 MSET', '1 EXEC', '1 DEL in a script', '1 GET in a script', '1 SORT', '1 EVAL'],
+  );
 });
 
 t.test('require-declared-keys', async (t) => {
