@@ -170,6 +170,19 @@ export class RdbLoader {
     if (this.missingBytes <= 0) this.readParts();
   }
 
+  /** Like `room` and `take`, for bytes that are in memory. @returns How many it took before the RDB ended. @internal */
+  takeFrom(bytes: Uint8Array): number {
+    let at = 0;
+    while (at < bytes.length && !this.isDone) {
+      const room = this.room();
+      const part = bytes.subarray(at, at + room.length);
+      room.set(part);
+      at += part.length;
+      this.take(part.length);
+    }
+    return at;
+  }
+
   /** Ends the input. @throws {RdbFailure} When the file is incomplete. */
   finish(): void {
     this.bytesLeft = 0;

@@ -31,14 +31,7 @@ export class InternalClient extends ProcessTransport {
   constructor(server: Server) {
     super();
     this.server = server;
-    this.client = this.connect();
-  }
-
-  private connect(): Client {
-    const client = createInternalClient(this.server, this);
-    // Replicas in a cluster let it read, too.
-    client.options.readonlyMode = true;
-    return client;
+    this.client = createInternalClient(server, this);
   }
 
   /** @param name - Such as `set` or `config|get`. */
@@ -77,10 +70,14 @@ export class InternalClient extends ProcessTransport {
       throw new Error('Cannot run a command: the server has stopped', { cause });
     }
     if (this.client.closed) {
-      this.client = this.connect();
+      this.client = createInternalClient(this.server, this);
       const cause = this.server.context.lastUnexpected;
       throw new Error('Cannot run a command: the server failed', { cause });
     }
+    return this.result;
+  }
+
+  private get result(): ReplyValue {
     if (this.reply instanceof ReplyError) throw this.reply;
     return this.reply as ReplyValue;
   }
@@ -111,8 +108,7 @@ export class InternalClient extends ProcessTransport {
     } finally {
       keyspace.forgetHashes();
     }
-    if (this.reply instanceof ReplyError) throw this.reply;
-    return this.reply as ReplyValue;
+    return this.result;
   }
 
   /** @throws {Refusal} When the server would reject this request, because of its role or a limit. */

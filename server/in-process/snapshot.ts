@@ -80,7 +80,7 @@ export function checkFit(action: string, needs: Capacity, { databases, formats }
   const missing = needs.formats.filter((name) => !formats.includes(name));
   if (missing.length > 0) {
     throw new RangeError(
-      `Cannot ${action}: the server's options load no module for ${missing.join(', ')}. Start it with the option \`modules\``,
+      `Cannot ${action}: there is no module for ${missing.join(', ')}. Load it with the option \`modules\``,
     );
   }
   if (needs.databases > databases) {

@@ -55,19 +55,9 @@ export function readCopy(
   });
   loader.bytesLeft = chunks.reduce((sum, { length }) => sum + length, 0);
   try {
-    for (const chunk of chunks) take(loader, chunk);
+    for (const chunk of chunks) loader.takeFrom(chunk);
     loader.finish();
   } finally {
     loader.abandon();
-  }
-}
-
-function take(loader: RdbLoader, chunk: Uint8Array): void {
-  for (let at = 0; at < chunk.length; ) {
-    const room = loader.room();
-    const part = chunk.subarray(at, at + room.length);
-    room.set(part);
-    loader.take(part.length);
-    at += part.length;
   }
 }

@@ -64,9 +64,6 @@ export function settingsOfNode(
  */
 export function unloadedData(config: Config, own: StoredLayout | 'none' | null): string[] {
   const [shard, node] = [directoryOfNode(config, 'shard', 0), directoryOfNode(config, 'node', 0)];
-  const single = (['dbfilename', 'appenddirname'] as const)
-    .map((name) => join(config.path('dir'), config.path(name)))
-    .find(existsSync);
   const warnings: string[] = [];
   if (own !== 'shard' && existsSync(shard)) {
     warnings.push(
@@ -80,8 +77,10 @@ export function unloadedData(config: Config, own: StoredLayout | 'none' | null):
     const reason = own === 'none' ? ', because neither save nor appendonly is set' : '';
     warnings.push(`${node} is from ${origin}, and is not loaded${reason}.`);
   }
-  // `--shards` rejects such a directory, or warns, by itself.
-  if (own === 'node' && single !== undefined)
+  // `--shards` rejects a single server's files, or warns, by itself.
+  const names = own === 'node' ? [config.path('dbfilename'), config.path('appenddirname')] : [];
+  const single = names.map((name) => join(config.path('dir'), name)).find(existsSync);
+  if (single !== undefined)
     warnings.push(`${single} is from a run without --shards, and is not loaded.`);
   return warnings;
 }

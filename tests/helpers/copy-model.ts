@@ -1,4 +1,4 @@
-/** The parts of tests/server/in-process/copy-model.system.test.ts: a clock that never stands still, a model of data, and failures. */
+/** The parts of copy-model.system.test.ts: a clock that never stands still, a model of data, and failures. */
 import assert from 'node:assert/strict';
 import { ManualClock } from '../../datatypes/clock.js';
 import { Arena } from '../../datatypes/store/arena.js';

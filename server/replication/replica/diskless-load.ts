@@ -83,13 +83,7 @@ export class DisklessLoad implements RdbReceiver {
     const { loader, loading } = this;
     let at = 0;
     try {
-      while (at < end && !loader.isDone) {
-        const room = loader.room();
-        const count = Math.min(room.length, end - at);
-        room.set(bytes.subarray(at, at + count));
-        at += count;
-        loader.take(count);
-      }
+      at = loader.takeFrom(bytes.subarray(0, end));
       if (this.takenBytes >= this.header.size && this.header.size >= 0) loader.finish();
     } catch (error) {
       this.isDamaged = true;
