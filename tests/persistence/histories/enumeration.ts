@@ -250,7 +250,10 @@ export class Enumeration {
     restorer.run('FLUSHALL', 'SYNC');
     for (const { database, words } of this.auxiliaryRequests) {
       restorer.select(database);
+      // As from a primary, because the definitions may exceed this server's limits.
+      restorer.client.mustObey = true;
       restorer.runAll(words);
+      restorer.client.mustObey = false;
     }
     for (const database of DATABASES) {
       restorer.select(database);
