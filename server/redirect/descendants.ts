@@ -38,9 +38,8 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     for (const name in given) env[name] = given[name];
     env[ROUTES_VARIABLE] = JSON.stringify(routes);
     env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, preloadFlag(preload, routes.run));
-    if (file === process.execPath || file === 'node') return env;
     // Other programs have no preload, so only the variables can lead them to the server.
-    repointVariables(env, routes);
+    if (file !== process.execPath && file !== 'node') repointVariables(env, routes);
     if (routes.run !== undefined) preferWrapper(env, routes.run);
     return env;
   };

@@ -3,7 +3,7 @@ import { getEnvironmentData, isMainThread } from 'node:worker_threads';
 import { addressGuard } from './address-guard.js';
 import { preloadFlag, runNamedIn, withPreload } from './node-options.js';
 import { NO_SERVER_PORT, ROUTES_VARIABLE, type Routes } from './routes.js';
-import { readVariables } from './run-directory.js';
+import { hideWrapper, readVariables } from './run-directory.js';
 import { DEFAULT_ADDRESS } from './variables.js';
 
 /** For a process that has the preload but not its routes: it may reach no server but its own. */
@@ -17,6 +17,7 @@ export const LOST_ROUTES: Routes = {
 export function inheritRoutes(preload: string): Routes | null {
   const { env } = process;
   const run = runNamedIn(env.NODE_OPTIONS);
+  if (run !== undefined) hideWrapper(env, run);
   const given = () => getEnvironmentData(ROUTES_VARIABLE) ?? env[ROUTES_VARIABLE];
   if (run !== undefined && !given()) {
     for (const [name, value] of Object.entries(readVariables(run))) env[name] ||= value;

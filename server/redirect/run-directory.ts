@@ -3,9 +3,10 @@
  * Unlike a socket, a file can be used synchronously: in a preload, and just before a process exits.
  */
 
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import type { CountedRejection, Rejections } from '../context/rejections.js';
+import { realPath } from './address.js';
 
 const VARIABLES_FILE = 'variables.json';
 const EVENTS_FILE = 'events.jsonl';
@@ -64,11 +65,40 @@ export function wrapperDirectory(run: string): string {
   return join(run, 'bin');
 }
 
-/** Moves the wrapper to the front of `PATH`. Package managers put their own `node` there. */
+/**
+ * Moves the wrapper to the front of `PATH`. Package managers put their own `node` there.
+ *
+ * nvm switches to its default version unless the path of `node` begins with its own directory. The entry therefore
+ * begins where that Node is installed, and leaves by `..`.
+ */
 export function preferWrapper(env: NodeJS.ProcessEnv, run: string): void {
-  if (!env.PATH || process.platform === 'win32') return;
-  const others = env.PATH.split(delimiter).filter((one) => one !== wrapperDirectory(run));
-  env.PATH = [wrapperDirectory(run), ...others].join(delimiter);
+  if (process.platform === 'win32' || run.includes(delimiter)) return;
+  hideWrapper(env, run);
+  const directory = nodeDirectory(env);
+  // A project without Node must not appear to have it.
+  if (directory === undefined) return;
+  const start = dirname(directory);
+  const depth = Math.max(...[start, realPath(start)].map((path) => path.split('/').length - 1));
+  env.PATH = `${start}${'/..'.repeat(depth)}${wrapperDirectory(run)}${delimiter}${env.PATH}`;
+}
+
+export function hideWrapper(env: NodeJS.ProcessEnv, run: string): void {
+  const isOther = (entry: string) => !entry.endsWith(wrapperDirectory(run));
+  if (env.PATH) env.PATH = env.PATH.split(delimiter).filter(isOther).join(delimiter);
+}
+
+/** The first absolute directory on `PATH` that has a `node`. */
+export function nodeDirectory({ PATH = '' }: NodeJS.ProcessEnv): string | undefined {
+  return PATH.split(delimiter).find((one) => isAbsolute(one) && hasFile(join(one, 'node')));
+}
+
+/** Under Node's permission model, `existsSync` can throw. */
+function hasFile(path: string): boolean {
+  try {
+    return existsSync(path);
+  } catch {
+    return false;
+  }
 }
 
 function textOf(path: string): string {

@@ -1,13 +1,13 @@
 /** The environment of the command of `valkey-ts exec`: the variables, the routes, the preload and the `node` wrapper. */
 
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../context/own-files.js';
 import { addressesOf, type ProjectFile } from '../../project/project-file.js';
 import { RESTRICTIONS } from '../../project/resolve-options.js';
 import { type Address, addressKey, distinct, isHttpUrl } from '../../redirect/address.js';
-import { isInArchive, preloadFlag, RUN_SEGMENT, withPreload } from '../../redirect/node-options.js';
+import { isInArchive, preloadFlag, withPreload } from '../../redirect/node-options.js';
 import {
   NO_SERVER_PORT,
   type PortRoute,
@@ -16,7 +16,7 @@ import {
   routedPort,
   WORKER_VARIABLES,
 } from '../../redirect/routes.js';
-import { preferWrapper, wrapperDirectory, writeVariables } from '../../redirect/run-directory.js';
+import { preferWrapper, writeVariables } from '../../redirect/run-directory.js';
 import {
   addressesIn,
   isAddressVariable,
@@ -24,6 +24,7 @@ import {
   pointExisting,
 } from '../../redirect/variables.js';
 import type { ExecArguments } from './arguments.js';
+import { writeNodeWrapper } from './node-wrapper.js';
 import type { RunningServer } from './servers.js';
 import { socketPaths } from './sockets.js';
 
@@ -50,7 +51,7 @@ export function environmentFor(
   writeVariables(run, Object.fromEntries(Object.entries(env).filter(isOurs)));
   const flag = preloadFlag(preloadPath(run), run);
   env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
-  writeNodeWrapper(wrapperDirectory(run), flag);
+  writeNodeWrapper(run, flag);
   preferWrapper(env, run);
   // The command is not a worker, even if a test has started `exec`.
   if (routes.isolation) for (const name of WORKER_VARIABLES) delete env[name];
@@ -99,23 +100,4 @@ function preloadPath(run: string): string {
   const path = join(run, 'preload.cjs');
   writeFileSync(path, readOwnFile(PRELOAD));
   return path;
-}
-
-/** The wrapper removes itself from `PATH`, so that it finds the `node` that the caller would have found. */
-function writeNodeWrapper(directory: string, flag: string): void {
-  // A project without Node must not appear to have it.
-  if (!process.env.PATH?.split(delimiter).some((one) => existsSync(join(one, 'node')))) return;
-  const quoted = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
-  const entry = quoted(`:${directory}:`);
-  // dash drops variables whose names are not identifiers. With -p, bash reads no startup files.
-  const script = `#!${existsSync('/bin/bash') ? '/bin/bash -p' : '/bin/sh'}
-case $NODE_OPTIONS in *${RUN_SEGMENT}*) ;; *) export NODE_OPTIONS=${quoted(flag)}" $NODE_OPTIONS" ;; esac
-PATH=:$PATH:
-while :; do case $PATH in *${entry}*) PATH=\${PATH%%${entry}*}:\${PATH#*${entry}} ;; *) break ;; esac; done
-PATH=\${PATH#:}
-PATH=\${PATH%:}
-exec node "$@"
-`;
-  mkdirSync(directory);
-  writeFileSync(join(directory, 'node'), script, { mode: 0o755 });
 }

@@ -40,7 +40,7 @@ export async function checkAddresses(
     }
     if (isOfOuterRun) continue;
     tell(
-      `another process listens at ${text}. Only Node clients are redirected, so others would use its data. Make them read REDIS_URL, or stop it and serve the address with --listen`,
+      `another process listens at ${text}. A client that is not redirected, such as one outside Node or in an nx task that sets NODE_OPTIONS, would use its data. Only --listen rules this out: stop that process and add the option`,
     );
   }
 }

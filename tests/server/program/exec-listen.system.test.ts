@@ -86,7 +86,7 @@ t.test('the command does not start if an address is taken', async (t) => {
     code: 0,
     stdout: /PONG/,
     stderr: new RegExp(
-      `^valkey-ts: another process listens at localhost:${decoy.port}\\..*--listen\\n$`,
+      `^valkey-ts: another process listens at localhost:${decoy.port}\\..*Only --listen rules this out.*\\n$`,
     ),
   });
   t.strictSame(

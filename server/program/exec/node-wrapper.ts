@@ -1,0 +1,61 @@
+/**
+ * The `node` on `PATH` that restores the preload after a script has replaced `NODE_OPTIONS`.
+ *
+ * It removes itself from `PATH`, and then replaces its process with the `node` that the caller would have found.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { RUN_SEGMENT } from '../../redirect/node-options.js';
+import { nodeDirectory, wrapperDirectory } from '../../redirect/run-directory.js';
+
+/** With that variable, Perl does not warn of a missing locale. With -t, it ignores PERL5OPT. */
+const PERL = '-S PERL_SKIP_LOCALE_INIT=1 /usr/bin/perl -t';
+
+/** @param flag - The option that loads the preload. */
+export function writeNodeWrapper(run: string, flag: string): void {
+  if (process.platform === 'win32') return;
+  const directory = wrapperDirectory(run);
+  const hasPerl = spawnSync('/usr/bin/env', [`${PERL} -e 1`]).status === 0;
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'node'), (hasPerl ? inPerl : inShell)(directory, flag), {
+    mode: 0o755,
+  });
+}
+
+/**
+ * Unlike a shell, Perl passes on all variables as they are.
+ *
+ * `node --run` loads no preload, so the wrapper stays on `PATH` for its script. It does not stay for the shim of a
+ * version manager, which could find it again.
+ */
+function inPerl(directory: string, flag: string): string {
+  const quoted = (text: string) => `'${text.replace(/['\\]/g, '\\$&')}'`;
+  return String.raw`#!/usr/bin/env ${PERL}
+BEGIN { $SIG{__WARN__} = sub {} }
+delete $ENV{PERL_SKIP_LOCALE_INIT};
+my ($own, $flag, $usual) = (${[directory, flag, nodeDirectory(process.env) ?? ''].map(quoted)});
+my @path = grep { !/\Q$own\E\z/ } split /:/, $ENV{PATH}, -1;
+my ($node) = grep { -f && -x } map { ($_ || '.') . '/node' } @path, $usual;
+my $stays = join("\0", @ARGV) =~ /^(-[^\0]*\0)*--run[=\0]/ && -B $node && require Cwd;
+$ENV{PATH} = join ':', @path if $ENV{PATH} && !($stays && Cwd::abs_path($node) =~ m{/node\z});
+$ENV{NODE_OPTIONS} = "$flag $ENV{NODE_OPTIONS}" if index($ENV{NODE_OPTIONS}, '${RUN_SEGMENT}') < 0;
+$ENV{_} = $node if $ENV{_} eq $0;
+exec { $node } 'node', @ARGV or print STDERR "node: $!\n";
+exit 127;
+`;
+}
+
+function inShell(directory: string, flag: string): string {
+  const quoted = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
+  const end = quoted(`${directory}:`);
+  // dash drops variables whose names are not identifiers. With -p, bash reads no startup files.
+  return `#!${existsSync('/bin/bash') ? '/bin/bash -p' : '/bin/sh'}
+case $NODE_OPTIONS in *${RUN_SEGMENT}*) ;; *) export NODE_OPTIONS=${quoted(flag)}" $NODE_OPTIONS" ;; esac
+PATH=:$PATH:
+while :; do case $PATH in *${end}*) set -- "\${PATH%%${end}*}" "$@"; PATH=\${1%:*}:\${PATH#*${end}}; shift ;; *) break ;; esac; done
+PATH=\${PATH#:}
+PATH=\${PATH%:}
+exec node "$@"
+`;
+}
