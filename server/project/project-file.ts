@@ -41,6 +41,10 @@ export interface DescribedServer {
   readonly addresses: readonly Address[];
   /** Set if the file does not list them. */
   readonly hasUsualAddresses?: true;
+  /** Set for the first server of a file with `defaults`: the usual addresses that no server lists. They are redirected, but get no sockets. */
+  readonly implied?: readonly Address[];
+  /** Whether `exec` continues without its sockets if another process has one of them. */
+  readonly listenIfFree?: boolean;
   readonly sentinel?: DescribedSentinel;
   readonly options: Omit<ClusterOptions, 'addresses'>;
   readonly isCluster: boolean;
@@ -57,7 +61,13 @@ export interface ProjectFile {
   readonly listen?: boolean;
 }
 
-const FILE_KEYS = { $schema: A_STRING, servers: AN_ARRAY, allow: AN_ARRAY, listen: TRUE_OR_FALSE };
+const FILE_KEYS = {
+  $schema: A_STRING,
+  servers: AN_ARRAY,
+  allow: AN_ARRAY,
+  listen: TRUE_OR_FALSE,
+  defaults: TRUE_OR_FALSE,
+};
 const SERVER_KEYS = {
   addresses: {
     what: 'an address, or an array of at least one',
@@ -65,6 +75,7 @@ const SERVER_KEYS = {
       typeof value === 'string' || (Array.isArray(value) && value.length > 0),
     isSecret: true,
   },
+  listenIfFree: TRUE_OR_FALSE,
   ...DATA_OPTIONS,
   modules: {
     what: DATA_OPTIONS.modules.what.replace(/, and .*/, ''),
@@ -171,14 +182,11 @@ function readProjectFile(
     check(action, `${name}.quorum`, wholeNumber(1, sentinelCount(addresses)), given.quorum ?? 1);
     return { ...given, name: given.name as string, addresses };
   };
-  const file: { servers?: unknown[]; allow?: unknown[]; listen?: boolean } = checkKeys(
-    '',
-    parseJson(path),
-    FILE_KEYS,
-  );
+  const file: { servers?: unknown[]; allow?: unknown[]; listen?: boolean; defaults?: boolean } =
+    checkKeys('', parseJson(path), FILE_KEYS);
   const servers = (file.servers?.length ? file.servers : [{}]).map((server, i) => {
     const name = `servers[${i}]`;
-    const { addresses, sentinel, ...options } = checkKeys(name, server, SERVER_KEYS);
+    const { addresses, listenIfFree, sentinel, ...options } = checkKeys(name, server, SERVER_KEYS);
     if (sentinel !== undefined && 'shards' in options)
       throw new RangeError(`Cannot ${action}: ${name} cannot have both shards and sentinel`);
     const dirWarning = anchorDir(
@@ -192,6 +200,7 @@ function readProjectFile(
       addresses: addressesAt(name, addresses ?? []),
       ...(addresses === undefined && { hasUsualAddresses: true as const }),
       ...(sentinel !== undefined && { sentinel: sentinelAt(`${name}.sentinel`, sentinel) }),
+      ...(listenIfFree === true && { listenIfFree }),
       options,
       isCluster: sentinel === undefined && ('shards' in options || 'replicas' in options),
     };
@@ -201,11 +210,12 @@ function readProjectFile(
     const address = addressAt(`allow[${i}]`, host === undefined ? text : `${host}:1`, 'allow');
     return host === undefined ? addressKey(address) : `${hostKey(address.host)}:*`;
   });
+  const unclaimed = usual.filter((one) => !owners.has(addressKey(one)));
   for (const [i, { addresses }] of servers.entries()) {
-    if (i === 0 && addresses.length === 0)
-      addresses.push(...usual.filter((one) => !owners.has(addressKey(one))));
+    if (i === 0 && addresses.length === 0) addresses.push(...unclaimed);
     check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
   }
+  if (file.defaults) Object.assign(servers[0] as DescribedServer, { implied: unclaimed });
   return { servers, allow, ...(file.listen && { listen: true }) };
 }
 

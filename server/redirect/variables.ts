@@ -103,6 +103,17 @@ function hasPort(host = ''): boolean {
   return host.includes(':') && !isIpv6Host(host) && !host.endsWith(']');
 }
 
+/** How a setup changes the variables. @param hasDefaults - Whether it adds the missing ones although it listens. */
+export function pointerFor(listens: boolean, hasDefaults: boolean): typeof pointAll {
+  if (!listens) return pointAll;
+  return (env, ...rest) => {
+    const all = { ...env };
+    if (hasDefaults) pointAll(all, ...rest);
+    pointExisting(env, ...rest);
+    for (const name of Object.keys(all).filter(isAddressVariable)) env[name] ||= all[name];
+  };
+}
+
 /** As `pointAll`, but adds no variables, and leaves those alone for which `served` returns their own address. */
 export function pointExisting(
   ...[env, first, served, password = '']: Parameters<typeof pointAll>

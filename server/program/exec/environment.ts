@@ -17,12 +17,7 @@ import {
   WORKER_VARIABLES,
 } from '../../redirect/routes.js';
 import { preferWrapper, writeVariables } from '../../redirect/run-directory.js';
-import {
-  addressesIn,
-  isAddressVariable,
-  pointAll,
-  pointExisting,
-} from '../../redirect/variables.js';
+import { addressesIn, isAddressVariable, pointerFor } from '../../redirect/variables.js';
 import type { ExecArguments } from './arguments.js';
 import { writeNodeWrapper } from './node-wrapper.js';
 import type { RunningServer } from './servers.js';
@@ -44,8 +39,9 @@ export function environmentFor(
     return port === undefined || port === NO_SERVER_PORT ? undefined : local(port);
   };
   const env: NodeJS.ProcessEnv = { ...process.env, [ROUTES_VARIABLE]: JSON.stringify(routes) };
-  const [{ engine, port }] = (running[0] as RunningServer).deployment.nodes;
-  const point = routes.listening ? pointExisting : pointAll;
+  const { described, nodes } = (running[0] as RunningServer).deployment;
+  const [{ engine, port }] = nodes;
+  const point = pointerFor(routes.listening !== undefined, described.implied !== undefined);
   point(env, local(port), served, engine.context.config.path('requirepass'));
   const isOurs = ([name]: [string, unknown]) => name === ROUTES_VARIABLE || isAddressVariable(name);
   writeVariables(run, Object.fromEntries(Object.entries(env).filter(isOurs)));
@@ -74,7 +70,7 @@ export function routesOf(
     // Clients with a TLS option connect to these too.
     ...servers.map(({ port }) => ({ ...local(port), to: port })),
     ...running.flatMap(({ deployment, sockets }) =>
-      [...addressesOf(deployment.described), ...sockets]
+      [...addressesOf(deployment.described), ...(deployment.described.implied ?? []), ...sockets]
         .filter((one) => !(file.listen && isDirect(one)))
         .map((one) => ({ ...one, to: deployment.serverAt(one).port })),
     ),

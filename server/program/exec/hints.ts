@@ -21,14 +21,16 @@ const PASSWORD_HINT =
 /**
  * @param served - All addresses that Node processes are redirected from.
  * @param sockets - Those at which the servers are to listen.
+ * @returns The other addresses that are taken, by `addressKey`.
  * @throws {Error} When one of `sockets` is taken.
  */
 export async function checkAddresses(
   served: readonly Address[],
   sockets: readonly Address[],
   tell: Tell,
-): Promise<void> {
+): Promise<string[]> {
   const required = sockets.map(addressKey);
+  const taken: string[] = [];
   for (const address of distinct([...served, ...sockets]).filter(isLocal)) {
     const text = formatAddress(address);
     const isOfOuterRun = addressGuard.outside?.portAt(address) === address.port;
@@ -38,11 +40,13 @@ export async function checkAddresses(
         `cannot listen at ${text}: another process is using it. Stop that server or container, give the tests another address in valkey-ts.config.json, or use --no-listen if all clients run in Node`,
       );
     }
+    taken.push(addressKey(address));
     if (isOfOuterRun) continue;
     tell(
       `another process listens at ${text}. A client that is not redirected, such as one outside Node or in an nx task that sets NODE_OPTIONS, would use its data. Only --listen rules this out: stop that process and add the option`,
     );
   }
+  return taken;
 }
 
 /** Prints each hint once. */
