@@ -8,6 +8,7 @@ import { FatalConfigError } from '../../config/file.js';
 import type { ValkeyServer } from '../../index.js';
 import { NAMING_PARAMETERS } from '../../project/data-directory.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
+import { addressKey } from '../../redirect/address.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import { addressesIn, invalidVariable, usualAddresses } from '../../redirect/variables.js';
 import { type ExecArguments, readArguments } from './arguments.js';
@@ -90,21 +91,35 @@ async function startAll(
   args: ExecArguments,
   temporary: string,
 ): Promise<RunningServer[]> {
-  const planned: { setup: ExecSetup; listening: ListenPlan }[] = [];
+  const planned: { setup: ExecSetup; listening: ListenPlan; isOptional: boolean }[] = [];
   for (const [i, described] of file.servers.entries()) {
     const setup = await setupOf(described, i, args, temporary);
     if (args.isolates) checkIsolation(setup);
-    planned.push({ setup, listening: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN });
+    const isOptional = described.listenIfFree === true && args.listen === undefined;
+    planned.push({
+      setup,
+      listening: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN,
+      isOptional,
+    });
   }
-  await checkAddresses(
+  const taken = await checkAddresses(
     file.servers.flatMap(addressesOf),
-    planned.flatMap(({ listening }) => listening.sockets),
+    planned.flatMap(({ isOptional, listening }) => (isOptional ? [] : listening.sockets)),
     tell,
   );
   const running: RunningServer[] = [];
   const timeline: ValkeyServer[] = [];
-  for (const { listening, setup } of planned)
-    running.push(await startServers(setup, listening, timeline));
+  for (const { isOptional, listening, setup } of planned) {
+    const isFree = !listening.sockets.some((one) => taken.includes(addressKey(one)));
+    // A run that started at the same time may have taken an address since the check.
+    const withoutSockets = (error: Error) => {
+      if (!isOptional || !/listen|in use/.test(error.message)) throw error;
+      tell(`${error.message}. That server uses a free port instead`);
+      return startServers(setup, WITHOUT_LISTEN, timeline);
+    };
+    const started = startServers(setup, isFree ? listening : WITHOUT_LISTEN, timeline);
+    running.push(await started.catch(withoutSockets));
+  }
   for (const url of running.flatMap((one) => consoleUrlOf(one) ?? []))
     tell(`the console is at ${url}`);
   return running;

@@ -19,8 +19,7 @@ import {
   DEFAULT_ADDRESS,
   invalidVariable,
   optionalLogins,
-  pointAll,
-  pointExisting,
+  pointerFor,
   separateLogins,
   usualAddresses,
 } from '../../redirect/variables.js';
@@ -50,14 +49,15 @@ class EnvironmentPreset implements Preset {
     const servers = this.file?.servers ?? [];
     const [first] = servers;
     for (const [i, described] of servers.entries()) {
-      for (const address of addressesOf(described)) this.serve(address, i);
+      for (const address of [...addressesOf(described), ...(described.implied ?? [])])
+        this.serve(address, i);
     }
     if (first === undefined) this.serve(DEFAULT_ADDRESS, 0);
     if (this.isDormant) return;
     if (first === undefined) return this.update(true);
     const served = (address: Address) => this.serviceAt(address) && address;
     const listens = this.file?.listen || addressGuard.outside?.routes?.listening;
-    const point = listens ? pointExisting : pointAll;
+    const point = pointerFor(Boolean(listens), first.implied !== undefined);
     point(process.env, first.addresses[0] as Address, served, first.options.config?.requirepass);
     // Only the engine finds a mistake in these options, and a child process must learn the ports of a cluster.
     for (const [i, { isCluster, options, sentinel }] of servers.entries()) {
