@@ -33,7 +33,7 @@ Run a cluster on this machine (also valid in the configuration file):
 
 Run a command, such as a test suite, with a temporary server (see docs/exec.md):
   exec [server options] -- command [argument ...]
-  init [COMPOSE_FILE]   configure exec from a Compose file (see docs/init.md)
+  init [file]   configure exec from a Compose file or a GitHub workflow (see docs/init.md)
 
 Check and repair files (see docs/persistence.md):
   --check-rdb file                                  check an RDB file

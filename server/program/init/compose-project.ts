@@ -1,50 +1,114 @@
 /** Finds the services of a Compose project: in its files, and in those that they include or extend. */
-import { delimiter, dirname, resolve } from 'node:path';
-import { isFile } from './files.js';
+import { basename, delimiter, dirname, resolve } from 'node:path';
+import { isFile, readSmallFile, resetTextCount } from './files.js';
 import { type ComposeScope, ComposeService, type Scoped } from './service.js';
-import { type ComposeVariables, interpolate, readEnvFile } from './variables.js';
+import { type ComposeVariables, interpolate, type OutsideValue, readEnvFile } from './variables.js';
+import { workflowServices } from './workflow.js';
 import { asList, asMap, REPLACES, readYamlDocuments, type YamlMap } from './yaml-file.js';
 
-const DEFAULT_NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
-const OVERRIDE_NAMES = DEFAULT_NAMES.map((name) => name.replace('.', '.override.'));
+export const DEFAULT_NAMES = [
+  'compose.yaml',
+  'compose.yml',
+  'docker-compose.yml',
+  'docker-compose.yaml',
+];
+const OVERRIDE_NAMES = ['compose', 'docker-compose'].flatMap((name) => [
+  `${name}.override.yml`,
+  `${name}.override.yaml`,
+]);
 const MAX_EXTENDS = 32;
 
+export interface ComposeOptions {
+  /** These replace `.env`. */
+  readonly envFiles?: readonly string[] | undefined;
+  /** The text of the file `-`. */
+  readonly input?: string | undefined;
+}
+
 export class ComposeProject {
+  /** Empty if there is no file. */
   readonly services: readonly ComposeService[];
   /** The documents of each file that was read. */
   readonly files = new Map<string, YamlMap[]>();
   /** The references that could not be followed. */
   readonly notes: string[] = [];
+  readonly cwd: string;
   private readonly definitions = new Map<string, Scoped[]>();
+  private readonly documents: Scoped[] = [];
   private readonly included = new Set<string>();
 
   /** @param given - Later files override earlier ones. Without any, those that Compose would choose are read. */
-  constructor(given: readonly string[], cwd: string, env: NodeJS.ProcessEnv) {
+  constructor(
+    given: readonly string[],
+    cwd: string,
+    env: NodeJS.ProcessEnv,
+    { envFiles = env.COMPOSE_ENV_FILES?.split(',').filter(Boolean), input }: ComposeOptions = {},
+  ) {
+    resetTextCount();
+    this.cwd = cwd;
     const shell: ComposeVariables = new Map(
       Object.entries(env).map(([name, value = '']) => [name, { value, origin: 'the environment' }]),
     );
-    const names = given.length > 0 ? given : defaultFiles(cwd, shell);
+    const named = envFiles?.map((name) => resolve(cwd, name)) ?? [];
+    const readsDefault =
+      named.length === 0 && !/^(1|t|true)$/i.test(`${env.COMPOSE_DISABLE_ENV_FILE}`);
+    const envIn = (directory: string) => (readsDefault ? defaultEnvFile(directory) : named);
+    // The working directory's `.env` counts for another directory only if it may have chosen the files.
+    const outer = given.length > 0 ? shell : withEnvFiles(shell, envIn(cwd));
+    const names = given.length > 0 ? given : defaultFiles(cwd, outer);
     const paths = names.map((name) => resolve(cwd, name));
-    const directory = dirname(paths[0] as string);
-    const variables = withEnvFiles(shell, [resolve(cwd, '.env'), resolve(directory, '.env')]);
+    const directory = dirname(paths[0] ?? resolve(cwd, '-'));
+    const variables = withEnvFiles(outer, envIn(directory));
+    if (input !== undefined) this.files.set(resolve(cwd, '-'), readYamlDocuments('-', input));
+    const name = projectName(
+      paths.flatMap((path) => this.documentsOf(path)),
+      directory,
+      variables,
+    );
+    if (!variables.has('COMPOSE_PROJECT_NAME'))
+      variables.set('COMPOSE_PROJECT_NAME', { value: name, origin: "the project's name" });
     for (const path of paths) this.load(path, directory, variables);
-    this.services = [...this.definitions].map(([name, all]) => new ComposeService(name, all));
-    for (const link of this.services.flatMap((service) => service.texts('links'))) {
-      const [name, alias] = link.split(':');
-      if (alias) this.services.find((service) => service.name === name)?.linkAliases.push(alias);
+    const services = new Map(
+      [...this.definitions].map(([key, all]) => [
+        key,
+        new ComposeService(key, all, this.documents),
+      ]),
+    );
+    this.services = [...services.values()];
+    for (const service of this.services) {
+      if (input)
+        service.outsideValues.add({ value: input.replaceAll('$$', '$'), origin: 'standard input' });
+      for (const [target = '', alias] of service.texts('links').map((link) => link.split(':')))
+        if (alias) services.get(target)?.linkAliases.push(alias);
     }
+    if (outer === shell && readsDefault && directory !== cwd && this.documents.length > 0)
+      if (envIn(cwd).length > 0)
+        this.notes.push(
+          '.env: Compose reads only the one beside its file. To use it, add --env-file .env',
+        );
   }
 
   private load(path: string, directory: string, variables: ComposeVariables): void {
     if (this.included.has(path)) return;
     this.included.add(path);
     for (const document of this.documentsOf(path)) {
-      const scope = { document, directory, variables };
+      // The output of `docker compose config` has a name, and its variables without a value are unset.
+      const isResolved = path === resolve(this.cwd, '-') && 'name' in document;
+      const scope = { document, directory, variables, isResolved };
+      if ('jobs' in document && ('on' in document || !('services' in document))) {
+        const workflow = workflowServices(document);
+        for (const [name, { notes, value }] of workflow)
+          this.definitions.set(name, [{ value, notes, scope: { ...scope, directory: this.cwd } }]);
+        if (workflow.size > 0) continue;
+      }
+      this.documents.push({ value: document, scope });
       for (const entry of asList(document.include)) this.include(entry, scope);
+      if (`services${REPLACES}` in document) this.definitions.clear();
       for (const [key, value] of Object.entries(servicesOf(document))) {
         const name = key.replace(REPLACES, '');
         const earlier = (name === key && this.definitions.get(name)) || [];
         this.definitions.set(name, [...earlier, ...this.withBases(name, { value, scope })]);
+        if (name !== key && value === null) this.definitions.delete(name);
       }
     }
   }
@@ -54,8 +118,10 @@ export class ComposeProject {
     const paths = this.existingFiles(path, scope);
     if (paths[0] === undefined) return;
     const directory =
-      typeof given === 'string' ? resolve(scope.directory, given) : dirname(paths[0]);
-    const envPaths = envFiles ? this.existingFiles(envFiles, scope) : [resolve(directory, '.env')];
+      typeof given === 'string'
+        ? resolve(scope.directory, expand(given, scope.variables))
+        : dirname(paths[0]);
+    const envPaths = envFiles ? this.existingFiles(envFiles, scope) : defaultEnvFile(directory);
     for (const one of paths) this.load(one, directory, withEnvFiles(scope.variables, envPaths));
   }
 
@@ -70,7 +136,7 @@ export class ComposeProject {
       if (path === undefined) return [definition];
       scope = { ...scope, document: asMap(this.documentsOf(path)[0]), directory: dirname(path) };
     }
-    const value = servicesOf(scope.document)[service];
+    const value = servicesOf(scope.document)[expand(service, scope.variables)];
     if (value === undefined) this.notes.push(`${name}: it extends ${service}, which is missing`);
     return [...this.withBases(name, { value, scope }, depth + 1), definition];
   }
@@ -78,10 +144,7 @@ export class ComposeProject {
   private existingFiles(names: unknown, { directory, variables }: ComposeScope): string[] {
     return asList(names).flatMap((name) => {
       if (typeof name !== 'string') return [];
-      const path = resolve(
-        directory,
-        interpolate(name, (one) => variables.get(one)?.value),
-      );
+      const path = resolve(directory, expand(name, variables));
       if (isFile(path)) return path;
       this.notes.push(`${name.replace(/\/\/[^/]*@/, '//')}: it is not a local file`);
       return [];
@@ -89,31 +152,43 @@ export class ComposeProject {
   }
 
   private documentsOf(path: string): YamlMap[] {
-    const documents = this.files.get(path) ?? readYamlDocuments(path);
+    const documents = this.files.get(path) ?? readYamlDocuments(path, readSmallFile(path));
     this.files.set(path, documents);
     return documents;
   }
 }
 
-function defaultFiles(cwd: string, shell: ComposeVariables): string[] {
-  const listed = withEnvFiles(shell, [resolve(cwd, '.env')]).get('COMPOSE_FILE')?.value;
-  if (listed) return listed.split(delimiter);
-  const exists = (name: string) => isFile(resolve(cwd, name));
-  const main = DEFAULT_NAMES.find(exists);
-  if (main !== undefined) return [main, ...OVERRIDE_NAMES.filter(exists).slice(0, 1)];
-  throw new Error(
-    `Found none of ${DEFAULT_NAMES.join(', ')}. Name the file: valkey-ts init COMPOSE_FILE`,
-  );
+function expand(text: string, variables: ComposeVariables): string {
+  return interpolate(text, (name) => variables.get(name)?.value);
 }
 
-function withEnvFiles(outer: ComposeVariables, paths: readonly string[]): ComposeVariables {
-  return new Map([
-    ...paths.filter(isFile).flatMap((path) => [...readEnvFile(path, outer)]),
-    ...outer,
-  ]);
+function projectName(documents: YamlMap[], directory: string, variables: ComposeVariables): string {
+  const given = documents.findLast(({ name }) => typeof name === 'string')?.name as string;
+  return (expand(given ?? '', variables) || basename(directory))
+    .toLowerCase()
+    .replace(/^[_-]+|[^\w-]/g, '');
+}
+
+function defaultFiles(cwd: string, variables: ComposeVariables): string[] {
+  const listed = variables.get('COMPOSE_FILE')?.value;
+  if (listed) return listed.split(variables.get('COMPOSE_PATH_SEPARATOR')?.value || delimiter);
+  const exists = (name: string) => isFile(resolve(cwd, name));
+  const main = DEFAULT_NAMES.find(exists);
+  return main === undefined ? [] : [main, ...OVERRIDE_NAMES.filter(exists).slice(0, 1)];
+}
+
+function defaultEnvFile(directory: string): string[] {
+  return [resolve(directory, '.env')].filter(isFile);
+}
+
+function withEnvFiles(outer: ComposeVariables, paths: readonly string[]) {
+  const variables = new Map<string, OutsideValue>();
+  for (const path of paths) readEnvFile(path, variables, (name) => outer.get(name)?.value);
+  return new Map([...variables, ...outer]);
 }
 
 /** The first version of the format has its services at the top level. */
 function servicesOf(document: YamlMap): YamlMap {
-  return asMap('services' in document || 'include' in document ? document.services : document);
+  const key = [`services${REPLACES}`, 'services'].find((one) => one in document);
+  return asMap(key ? document[key] : !('include' in document) && document);
 }

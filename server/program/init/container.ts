@@ -3,15 +3,24 @@ import { join, posix, relative } from 'node:path';
 import { quote } from 'shell-quote';
 import { readDockerfile } from './dockerfile.js';
 import { isFile, MAX_BYTES, readSmallFile } from './files.js';
+import { imageParts, serverImage } from './images.js';
 import type { ComposeService, Mount } from './service.js';
-import { commandsOf, type ShellCommand, splitCommand, UNKNOWN } from './shell.js';
-import { interpolate } from './variables.js';
+import {
+  CHECK_SETTINGS,
+  commandsOf,
+  plainWords,
+  type ShellCommand,
+  splitCommand,
+} from './shell.js';
+import { interpolate, UNKNOWN } from './variables.js';
 
 const SHELL = /^(ba|a|da)?sh$/;
 /** Words that precede a command. */
 const PREFIX = /^(exec|env|export|then|else|do|tini|dumb-init|--|\{|\w+=.*)$/s;
-/** Commands whose effect on the settings is not followed. */
-const NOT_FOLLOWED = /^(if|case|for|sed|awk|eval|source|tee)$/;
+/** Programs that run the command in their arguments. */
+export const WRAPPER = /(^|\/)(gosu|su-exec|setpriv|nohup|tini|dumb-init)$|\.sh$/;
+/** The scripts that the server's images put before their command. */
+const ENTRYPOINT = /docker-entrypoint\.sh$|^\/opt\/bitnami\/\S+\/entrypoint\.sh$/;
 const MAX_SCRIPTS = 16;
 const MAX_SCRIPT_LENGTH = 50_000;
 
@@ -19,10 +28,10 @@ export class ServiceContainer {
   readonly service: ComposeService;
   readonly image: string;
   readonly variables: Map<string, string>;
-  /** Empty if the image's own command runs. */
-  readonly startCommand: string[];
-  /** The words of each command, including those in scripts. */
+  /** The words of each command, including those in scripts. The program is empty if the image chooses it. */
   readonly commands: string[][] = [];
+  /** What the image's entrypoint has started, and the variables that it saw. Undefined if it does not run. */
+  entered: { words: readonly string[]; variables: ReadonlyMap<string, string> } | undefined;
   readonly mounts: readonly Mount[];
   private readonly written = new Map<string, string>();
   private readonly directory: string;
@@ -35,10 +44,14 @@ export class ServiceContainer {
     this.variables = new Map([...built.variables, ...service.environment()]);
     this.mounts = [...built.mounts, ...service.mounts()];
     this.directory = service.text('working_dir') || (built.directory ?? '/data');
-    const entrypoint = service.command('entrypoint');
-    const command = service.command('command') ?? (entrypoint === undefined ? built.command : []);
-    this.startCommand = [entrypoint ?? built.entrypoint ?? [], command ?? []].flatMap(splitCommand);
-    this.follow({ words: this.startCommand });
+    const isServer = serverImage(this.image) !== undefined;
+    const given = service.command('entrypoint');
+    const entrypoint = given ?? built.entrypoint ?? (isServer ? ['docker-entrypoint.sh'] : []);
+    const usual = this.image.includes('bitnami') ? ['/run.sh'] : [''];
+    // A new entrypoint also removes the command that the image had before.
+    const inherited = given ? [] : (built.command ?? (built.entrypoint ? [] : usual));
+    const command = service.command('command');
+    this.follow({ words: [...entrypoint, ...(command?.length ? command : inherited)] });
   }
 
   /** The text of a file in the container; undefined if the project does not provide it. */
@@ -58,8 +71,11 @@ export class ServiceContainer {
     return undefined;
   }
 
-  private follow({ words: all, input, output }: ShellCommand): void {
+  private follow({ words: all, input, isAlternative, output }: ShellCommand): void {
+    const { notes } = this.service;
     const words = [...all];
+    if (isAlternative && !/^(true|:|exit)$/.test(words[0] ?? ''))
+      notes.add(`a condition in its script, ${CHECK_SETTINGS}`);
     while (PREFIX.test(words[0] ?? '')) {
       const [name = '', value] = (words.shift() as string).split(/=(.*)/s);
       if (value !== undefined) this.variables.set(name, value);
@@ -69,26 +85,39 @@ export class ServiceContainer {
     const program = posix.basename(path);
     const operands = args.filter((word) => !/^(-\w+|pipefail)$/.test(word));
     const [first = '', second = ''] = operands;
-    if (NOT_FOLLOWED.test(program))
-      this.service.notes.add(`'${program}' in its script, so check its settings`);
     if (program === 'for') this.variables.set(first, UNKNOWN);
     if (program === 'cp') this.write(second, this.read(first));
     if (output) this.write(output.path, input ?? this.outputOf(program, operands), output.appends);
+    const script = path.endsWith('.sh')
+      ? (this.read(path) ?? this.read(`/usr/local/bin/${path}`))
+      : undefined;
+    const entry = WRAPPER.test(path) ? words.findIndex((word) => ENTRYPOINT.test(word)) : -1;
     if (SHELL.test(program) && args.some((word) => /^-\w*c\w*$/.test(word)))
-      this.followScript(first, operands.slice(2));
+      this.followScript(first, args.slice(args.indexOf(first) + 2));
     else if (SHELL.test(program)) this.follow({ words: args.slice(args.indexOf(first)) });
-    else {
-      const script = path.endsWith('.sh')
-        ? (this.read(path) ?? this.read(`/usr/local/bin/${path}`))
-        : undefined;
-      if (script === undefined) this.commands.push(words);
-      else this.followScript(script, args);
-    }
+    else if (script !== undefined) this.followScript(script, args);
+    else if (entry >= 0 && serverImage(this.image)) this.enter(words.slice(entry + 1));
+    else this.commands.push(words);
+  }
+
+  /** Does what the image's entrypoint does. */
+  private enter(args: readonly string[]): void {
+    const takesFlags =
+      imageParts(this.image).name.startsWith('valkey') && !this.image.includes('bitnami');
+    const words = [
+      ...(/^-|\.conf$/.test(args[0] ?? '') ? [''] : []),
+      ...args,
+      ...plainWords(takesFlags ? this.variables.get('VALKEY_EXTRA_FLAGS') : ''),
+    ];
+    this.entered = { words, variables: new Map(this.variables) };
+    this.follow({ words });
   }
 
   private followScript(script: string, args: readonly string[]): void {
     if (++this.scripts > MAX_SCRIPTS || script.length > MAX_SCRIPT_LENGTH)
-      return void this.service.notes.add('scripts that are too long or too many');
+      return void this.service.notes.add(
+        `scripts that are too long or too many, ${CHECK_SETTINGS}`,
+      );
     const substitute = (command: string) => {
       const [program = '', ...operands] = splitCommand(command);
       return (program === 'cat' && this.outputOf(program, operands)?.trimEnd()) || UNKNOWN;
@@ -98,7 +127,7 @@ export class ServiceContainer {
       for (const command of commandsOf(text, this.variables, substitute)) this.follow(command);
     } catch {
       // The parser's message would quote the script, which may contain a password.
-      this.service.notes.add('the rest of its script, which cannot be read');
+      this.service.notes.add(`the rest of its script, ${CHECK_SETTINGS}`);
     }
   }
 
@@ -107,6 +136,7 @@ export class ServiceContainer {
     if (program === 'echo') return `${operands.join(' ').replaceAll('\\n', '\n')}\n`;
     if (program === 'printf') return printf(operands);
     if (!['cat', 'sed', 'envsubst'].includes(program)) return undefined;
+    if (program === 'cat' && operands.length > 1) return undefined;
     const text = this.read(operands.at(-1) ?? '');
     return text && program === 'envsubst'
       ? interpolate(text, (name) => this.variables.get(name))
@@ -114,7 +144,9 @@ export class ServiceContainer {
   }
 
   private write(path: string, text: string | undefined, appends = false): void {
-    if (text === undefined) return;
+    if (/^\/(dev|proc|sys)\/|\.log$/.test(path)) return;
+    if (text === undefined)
+      return void this.service.notes.add(`a file that its script writes, ${CHECK_SETTINGS}`);
     const content = appends ? (this.read(path) ?? '') + text : text;
     if (content.length > MAX_BYTES) throw new RangeError('The file is too large');
     this.written.set(posix.resolve(this.directory, path), content);

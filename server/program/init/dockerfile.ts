@@ -2,58 +2,111 @@
 import { basename, posix, resolve } from 'node:path';
 import { isFile, readSmallFile } from './files.js';
 import type { ComposeService, Mount } from './service.js';
-import { splitCommand } from './shell.js';
+import { CHECK_SETTINGS, splitCommand } from './shell.js';
 import { interpolate } from './variables.js';
 
+/** One stage, including those that it is based on. */
 export interface Dockerfile {
-  image?: string;
+  readonly image?: string;
   directory?: string;
   entrypoint?: string[];
   command?: string[];
+  hasRun?: boolean;
   readonly variables: Map<string, string>;
   readonly mounts: Mount[];
 }
 
-/** Empty if the service has none. */
+type Instruction = readonly [name: string, text: string];
+
+/** The stage that Compose builds. Empty if the service has no Dockerfile. */
 export function readDockerfile(service: ComposeService): Dockerfile {
-  const built: Dockerfile = { variables: new Map(), mounts: [] };
+  let stage: Dockerfile = { variables: new Map(), mounts: [] };
   const context = service.buildContext();
-  if (context === undefined) return built;
-  const path = resolve(context, service.text('build', 'dockerfile') || 'Dockerfile');
-  const text = isFile(path) ? readSmallFile(path) : service.text('build', 'dockerfile_inline');
-  const lookUp = (name: string) => service.text('build', 'args', name) || built.variables.get(name);
-  for (const [, name = '', rest = ''] of text.replaceAll('\\\n', '').matchAll(/^ *(\w+) +(.*)/gm)) {
-    const instruction = name.toUpperCase();
-    const words = splitCommand(interpolate(rest, lookUp)).filter((word) => !word.startsWith('--'));
-    const [first = '', ...others] = words;
-    const inImage = (target = '') => posix.resolve(built.directory ?? '/data', target);
-    if (instruction === 'FROM') built.image = first;
-    else if (instruction === 'WORKDIR') built.directory = inImage(first);
-    else if (instruction === 'CMD') built.command = commandOf(rest);
-    else if (instruction === 'ENTRYPOINT') built.entrypoint = commandOf(rest);
-    else if (instruction === 'RUN') service.notes.add('the RUN lines of its Dockerfile');
-    else if (instruction === 'ENV' || instruction === 'ARG') {
-      const pairs = first.includes('=')
-        ? words.map((word) => word.split(/=(.*)/))
-        : [[first, others.join(' ')]];
-      for (const [key = '', value = ''] of pairs) built.variables.set(key, value);
-    } else if (instruction === 'COPY' || instruction === 'ADD') {
-      const target = inImage(words.pop());
-      // The target is either the copy itself or its directory.
-      for (const source of words.map((word) => resolve(context, word)))
-        built.mounts.push(
-          { source, target },
-          { source, target: posix.join(target, basename(source)) },
-        );
-    }
+  if (context === undefined) return stage;
+  const given = service.pairs('build', 'args');
+  const target = service.text('build', 'target').toLowerCase();
+  const stages = new Map<string, Dockerfile>();
+  /** The arguments before the first FROM. */
+  const globals = new Map<string, string>();
+  let args = globals;
+  for (const [name, text] of instructionsOf(service, context)) {
+    if (name === 'FROM' && stages.has(target)) break;
+    const words = wordsOf(text, (key) =>
+      name === 'FROM' ? globals.get(key) : (stage.variables.get(key) ?? args.get(key)),
+    );
+    if (name === 'FROM') {
+      const [image = '', , label] = words;
+      stage = structuredClone(stages.get(image.toLowerCase())) ?? {
+        image,
+        variables: new Map(),
+        mounts: [],
+      };
+      args = new Map(stages.has(image.toLowerCase()) ? args : []);
+      if (label) stages.set(label.toLowerCase(), stage);
+    } else if (name === 'ARG') {
+      for (const [key = '', usual] of words.map((word) => word.split(/=(.*)/s)))
+        args.set(key, given.get(key) ?? usual ?? globals.get(key) ?? '');
+    } else apply(stage, [name, text], words, context);
   }
-  return built;
+  if (stage.hasRun) service.notes.add(`the RUN lines of its Dockerfile, ${CHECK_SETTINGS}`);
+  if (target && !stages.has(target)) service.notes.add(`its build target ${target} is missing`);
+  return stage;
 }
 
-function commandOf(text: string): string[] {
+function instructionsOf(service: ComposeService, context: string): Instruction[] {
+  const path = resolve(context, service.text('build', 'dockerfile') || 'Dockerfile');
+  const text =
+    service.text('build', 'dockerfile_inline') || (isFile(path) ? readSmallFile(path) : '');
+  if (text === '') service.notes.add(`its Dockerfile was not found, ${CHECK_SETTINGS}`);
+  const joined = text.replace(/^[ \t]*(#.*)?\n/gm, '').replace(/\\[ \t]*\n/g, '');
+  const lines = joined.matchAll(/^[ \t]*(\w+)[ \t]+(.*)/gm);
+  return [...lines].map(([, name = '', rest = '']) => [name.toUpperCase(), rest]);
+}
+
+/** Without the flags. A dollar sign is literal in single quotes and after a backslash. */
+function wordsOf(text: string, lookUp: (name: string) => string | undefined): string[] {
+  const escaped = text
+    .replace(/^(--\S+\s+)+/, '')
+    .replace(/"(?:\\.|[^"\\])*"|'[^']*'|\\./g, (part) =>
+      part.replace(part.startsWith("'") ? /\$/g : /\\\$/g, () => '$$'),
+    );
+  return splitCommand(escaped).map((word) => interpolate(word, lookUp));
+}
+
+function apply(
+  stage: Dockerfile,
+  [name, text]: Instruction,
+  words: string[],
+  context: string,
+): void {
+  const [first = '', ...others] = words;
+  const inImage = (target = '') => posix.resolve(stage.directory ?? '/data', target);
+  if (name === 'WORKDIR') stage.directory = inImage(first);
+  else if (name === 'CMD') stage.command = listOf(text) ?? ['sh', '-c', text];
+  else if (name === 'ENTRYPOINT') stage.entrypoint = listOf(text) ?? ['sh', '-c', text];
+  else if (name === 'RUN') stage.hasRun = true;
+  else if (name === 'ENV') {
+    const pairs = first.includes('=')
+      ? words.map((word) => word.split(/=(.*)/))
+      : [[first, others.join(' ')]];
+    for (const [key = '', value = ''] of pairs) stage.variables.set(key, value);
+  } else if ((name === 'COPY' || name === 'ADD') && !text.includes('--from=')) {
+    const paths = listOf(text) ?? words;
+    const target = inImage(paths.pop());
+    // The target is either the copy itself or its directory.
+    for (const source of paths.map((path) => resolve(context, `./${path}`)))
+      stage.mounts.push(
+        { source, target },
+        { source, target: posix.join(target, basename(source)) },
+      );
+  }
+}
+
+/** Undefined if the instruction is not in JSON. */
+function listOf(text: string): string[] | undefined {
   try {
     return (JSON.parse(text) as unknown[]).map(String);
   } catch {
-    return ['sh', '-c', text];
+    return undefined;
   }
 }

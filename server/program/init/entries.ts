@@ -2,14 +2,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { sentinelCount } from '../../project/project-file.js';
 import { addressKey, hostKey, readAddress } from '../../redirect/address.js';
+import { DEFAULT_ADDRESS } from '../../redirect/variables.js';
 import { valuesOf } from './directives.js';
 import type { ComposeNode } from './nodes.js';
 import { type NodeSettings, settingsOf } from './settings.js';
-import { UNKNOWN } from './shell.js';
 import { monitorOf, type NodeGroup } from './topology.js';
+import { UNKNOWN } from './variables.js';
 
 export interface ServerEntry extends NodeSettings {
   readonly addresses: string[];
+  listenIfFree?: true;
   readonly emulate: string;
   readonly shards?: number;
   replicas?: number;
@@ -32,14 +34,29 @@ type Owners = Map<string, ComposeNode>;
 const SENTINEL_OPTIONS = /^(monitor|down-after-milliseconds|failover-timeout|auth-(pass|user))$/i;
 const MAX_REPLICAS = 100;
 
+/** @param published - The addresses on the host that any service has. */
 export async function entriesOf(
   groups: readonly NodeGroup[],
+  published: ReadonlySet<string>,
 ): Promise<Map<NodeGroup, ServerEntry>> {
   const entries = new Map<NodeGroup, ServerEntry>();
   const owners: Owners = new Map();
+  const all = groups.flatMap(({ nodes, sentinels }) => [...nodes, ...sentinels]);
+  const publishers = new Set(
+    all.flatMap(({ local, service }) => (local.length > 0 ? service : [])),
+  );
   for (const group of groups) {
-    const [{ image, local, service }, ...others] = group.nodes;
-    const addresses = claimAddresses(group.nodes, owners);
+    const [{ image, service }, ...others] = group.nodes;
+    // Clients expect a writable server at the default address.
+    const mayTake = (node: ComposeNode, address: string) =>
+      !publishers.has(node.service) &&
+      !published.has(address) &&
+      !owners.has(address) &&
+      !(
+        address === addressKey(DEFAULT_ADDRESS) &&
+        (group.primary || (!group.cluster && others.includes(node)))
+      );
+    const addresses = claimAddresses(group.nodes, owners, mayTake);
     const entry: ServerEntry = {
       addresses,
       emulate: image.emulate,
@@ -51,14 +68,22 @@ export async function entriesOf(
         others.reduce((sum, node) => sum + scaleOf(node), 0),
         MAX_REPLICAS,
       );
-      entry.sentinel = await sentinelEntry(group.sentinels, owners);
-      if (local.length === 0 && addresses.some(isLocal))
+      entry.sentinel = await sentinelEntry(
+        group.sentinels,
+        claimAddresses(group.sentinels, owners, mayTake),
+      );
+      const first = addresses.find(isLocal);
+      if (first && owners.get(first) !== group.nodes[0])
         service.notes.add('as the primary, it takes the first port of its replicas');
     }
     for (const node of entry.sentinel ? [group.nodes[0], ...group.sentinels] : group.nodes)
       if (scaleOf(node) > 1) node.service.notes.add('its scale, so it runs once');
+    const isPublished = [...group.nodes, ...group.sentinels].some(({ local }) => local.length > 0);
+    if (!isPublished && [...addresses, ...(entry.sentinel?.addresses ?? [])].some(isLocal))
+      entry.listenIfFree = true;
     const primary = group.primary && entries.get(group.primary);
-    const target = primary?.addresses.find(isLocal);
+    // Another process may have that port, and a replica would copy its data.
+    const target = primary?.listenIfFree ? undefined : primary?.addresses.find(isLocal);
     if (target) entry.config.replicaof = target.replace('localhost', '127.0.0.1').replace(':', ' ');
     if (primary && !target) {
       service.notes.add('its primary publishes no port, so its addresses lead to the primary');
@@ -74,15 +99,23 @@ function isLocal(address: string): boolean {
 }
 
 function scaleOf({ service }: ComposeNode): number {
-  return positive(service.text('deploy', 'replicas') || service.text('scale')) ?? 1;
+  return positive(service.scale()) ?? 1;
 }
 
 function positive(text = ''): number | undefined {
   return /^[1-9]\d{0,8}$/.test(text) ? Number(text) : undefined;
 }
 
-/** Each node's first published port comes first, because the nodes take the local ports in order. */
-function claimAddresses(nodes: readonly ComposeNode[], owners: Owners): string[] {
+/**
+ * Each node's first port comes before any second one, and likewise for names, because the nodes take both in order.
+ *
+ * @param mayTake - Whether a node that publishes no port gets its own port on localhost.
+ */
+function claimAddresses(
+  nodes: readonly ComposeNode[],
+  owners: Owners,
+  mayTake: (node: ComposeNode, address: string) => boolean,
+): string[] {
   const claim = (node: ComposeNode, address: string) => {
     const owner = owners.get(address);
     if (owner === undefined) owners.set(address, node);
@@ -90,21 +123,32 @@ function claimAddresses(nodes: readonly ComposeNode[], owners: Owners): string[]
       node.service.notes.add(`${address} already belongs to ${owner.service.name}`);
     return owner === undefined;
   };
-  for (const { local, port, service } of nodes)
-    if (local.length === 0)
-      service.notes.add(`port ${port} is not published at a fixed port of the host`);
+  const firstLocal = (node: ComposeNode) => {
+    const { local, port, service } = node;
+    if (local.length > 0) return local.slice(0, 1);
+    const isServed = mayTake(node, `localhost:${port}`);
+    service.notes.add(
+      `port ${port} is not published at a fixed port of the host, ${isServed ? 'so it is served on localhost' : 'and is not served on localhost'}`,
+    );
+    return isServed ? [`localhost:${port}`] : [];
+  };
+  const names = new Map(nodes.map((node) => [node, namedAddresses(node)]));
+  const ranks = Math.max(...[...names.values()].map(({ length }) => length));
   const kinds = [
-    (node: ComposeNode) => node.local.slice(0, 1),
+    firstLocal,
     (node: ComposeNode) => node.local.slice(1),
-    namedAddresses,
+    ...Array.from(
+      { length: ranks },
+      (_, i) => (node: ComposeNode) => names.get(node)?.slice(i, i + 1) ?? [],
+    ),
   ];
   return kinds.flatMap((addressesOf) =>
     nodes.flatMap((node) => addressesOf(node).filter((address) => claim(node, address))),
   );
 }
 
-function namedAddresses({ port, service }: ComposeNode): string[] {
-  return service.hosts().flatMap((host) => {
+function namedAddresses({ network, port, service }: ComposeNode): string[] {
+  return [...new Set([...service.hosts(), ...network.hosts()])].flatMap((host) => {
     if (/^\w[\w.-]*$/.test(host) && hostKey(host) !== 'localhost')
       return addressKey({ host, port });
     service.notes.add(`the host name ${host}`);
@@ -136,7 +180,7 @@ async function sharedSettings(nodes: readonly ComposeNode[]): Promise<NodeSettin
 
 async function sentinelEntry(
   sentinels: readonly ComposeNode[],
-  owners: Owners,
+  addresses: readonly string[],
 ): Promise<SentinelEntry> {
   const [first] = sentinels as NodeGroup['nodes'];
   const { notes } = first.service;
@@ -147,7 +191,6 @@ async function sentinelEntry(
     if (text !== undefined && !positive(text)) notes.add(`its ${option} is not a number`);
     return positive(text);
   };
-  const addresses = claimAddresses(sentinels, owners);
   const count = sentinelCount(addresses.map(readAddress));
   const quorum = number('quorum', quorumText);
   if (quorum && quorum > count)

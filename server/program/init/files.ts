@@ -7,6 +7,22 @@ import { fromByteString } from '../../../protocol/bytes/bytes.js';
 
 export const MAX_BYTES = 1_000_000;
 
+/** Aliases, variables and `extends` can make a small project repeat long texts. */
+const MAX_TOTAL_TEXT = 20 * MAX_BYTES;
+/** What a text costs apart from its length. */
+const TEXT_OVERHEAD = 10;
+let totalText = 0;
+
+export function resetTextCount(): void {
+  totalText = 0;
+}
+
+/** @throws {Error} When the project has needed too much text. */
+export function countText(length: number): void {
+  totalText += length + TEXT_OVERHEAD;
+  if (totalText > MAX_TOTAL_TEXT) throw new Error('The project expands to more than 20 MB of text');
+}
+
 export function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile();
 }
@@ -19,6 +35,7 @@ export function unreadable(path: string, reason: string): Error {
 export function readSmallFile(path: string): string {
   if (!isFile(path)) throw unreadable(path, existsSync(path) ? 'it is not a file' : 'no such file');
   if (statSync(path).size > MAX_BYTES) throw unreadable(path, 'it is larger than 1 MB');
+  countText(statSync(path).size);
   try {
     return fromByteString(readTextFile(path));
   } catch (error) {

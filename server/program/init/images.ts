@@ -1,6 +1,7 @@
 /** What the name and tag of an image say about its server. */
 import { type Emulate, productOf, RELEASED_VERSIONS } from '../../config/parameters/emulate.js';
 import { BUILT_IN_MODULES, BUNDLE, type BuiltInModuleName } from '../../modules/names.js';
+import { UNKNOWN } from './variables.js';
 
 export interface ServerImage {
   readonly emulate: Emulate;
@@ -33,7 +34,7 @@ export function serverImage(image: string): ServerImage | undefined {
   if (VALKEY_BUNDLE.test(name)) return { ...nearest('valkey', version), modules: BUNDLE };
   if (MODULE_IMAGE.test(name)) return unknownVersion(name);
   if (!SERVER.test(name)) return undefined;
-  if (digest && !version) return unknownVersion(name);
+  if ((digest || tag.includes(UNKNOWN)) && !version) return unknownVersion(name);
   return { ...nearest(productOf(name), version), modules: [] };
 }
 

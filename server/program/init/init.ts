@@ -1,10 +1,14 @@
 /** `valkey-ts init`: writes `valkey-ts.config.json` from the project's Compose file. */
 import { existsSync, writeFileSync } from 'node:fs';
-import { relative } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { Command } from 'commander';
-import { IS_EXECUTABLE } from '../../context/own-files.js';
+import { quote } from 'shell-quote';
+import { cleanText } from '../../../persistence/text-file.js';
+import { fromByteString } from '../../../protocol/bytes/bytes.js';
 import { PROJECT_FILE } from '../../project/project-file.js';
-import { ComposeProject } from './compose-project.js';
+import { ComposeProject, DEFAULT_NAMES } from './compose-project.js';
+import { MAX_BYTES } from './files.js';
+import { candidatesIn, commandsFor } from './next-steps.js';
 import { translate } from './translate.js';
 
 /**
@@ -14,17 +18,22 @@ import { translate } from './translate.js';
 export async function init(args: readonly string[]): Promise<number> {
   const program = new Command('valkey-ts init')
     .description(
-      `Writes ${PROJECT_FILE} from the Redis and Valkey services of a Compose file. See docs/init.md.`,
+      `Writes ${PROJECT_FILE} from the Redis and Valkey services of a Compose file or a GitHub workflow. See docs/init.md.`,
     )
     .argument(
-      '[COMPOSE_FILE...]',
-      'later files override earlier ones (default: compose.yaml or docker-compose.yml, and its override file)',
+      '[FILE...]',
+      'later files override earlier ones, and - is standard input (default: compose.yaml or docker-compose.yml, and its override file)',
+    )
+    .option(
+      '--env-file <FILE>',
+      'read the variables from this file instead of .env; may be repeated',
+      (file, earlier: string[] = []) => [...earlier, file],
     )
     .helpOption('-h, --help', 'print this help and exit')
-    .showHelpAfterError('Usage: valkey-ts init [COMPOSE_FILE ...]')
+    .showHelpAfterError('Usage: valkey-ts init [--env-file FILE] [FILE ...]')
     .parse([...args], { from: 'user' });
   try {
-    await writeProjectFile(program.args);
+    await writeProjectFile(program.args, program.opts().envFile);
     return 0;
   } catch (error) {
     process.stderr.write(`valkey-ts: ${(error as Error).message}\n`);
@@ -32,25 +41,51 @@ export async function init(args: readonly string[]): Promise<number> {
   }
 }
 
-async function writeProjectFile(composeFiles: readonly string[]): Promise<void> {
+async function writeProjectFile(
+  given: readonly string[],
+  envFiles: string[] | undefined,
+): Promise<void> {
   if (existsSync(PROJECT_FILE))
     throw new Error(`${PROJECT_FILE} already exists. Move or delete it first`);
-  const project = new ComposeProject(composeFiles, process.cwd(), process.env);
+  const input = given.includes('-') ? await readInput() : undefined;
+  const project = new ComposeProject(given, process.cwd(), process.env, { envFiles, input });
   const { found, json, notes, passwordOrigins } = await translate(project);
-  const files = [...project.files.keys()].map((path) => relative('.', path)).join(', ');
+  const files = [...project.files.keys()]
+    .map((path) => relative('.', path).replace(/^-$/, 'standard input'))
+    .join(', ');
   printSection(`Found in ${files}:`, found);
   printSection('Not translated, or changed:', notes);
-  if (found.length === 0) throw new Error(`Found no Redis or Valkey server in ${files}`);
+  const { program, test } = commandsFor('.');
+  if (found.length === 0) {
+    const others = (await candidatesIn('.')).filter((path) => !project.files.has(resolve(path)));
+    printSection(
+      'Other files have a server. To read one, run:',
+      others.map((path) => `${program} init ${quote([path])}`),
+    );
+    printSection('For one server with the default settings, exec needs no file:', [test]);
+    throw new Error(
+      files
+        ? `Found no Redis or Valkey server in ${files}`
+        : `Found none of ${DEFAULT_NAMES.join(', ')}`,
+    );
+  }
   writeFileSync(PROJECT_FILE, json, { flag: 'wx' });
-  const command = existsSync('package.json') ? 'npm test' : 'COMMAND';
-  printSection(`Wrote ${PROJECT_FILE}. Stop those containers, and run:`, [
-    `${IS_EXECUTABLE ? '' : 'npx '}valkey-ts exec -- ${command}`,
-  ]);
+  printSection(`Wrote ${PROJECT_FILE}. Stop those containers, and run:`, [test]);
   for (const origin of passwordOrigins) {
     process.stderr.write(
       `valkey-ts: warning: a password was copied from ${origin}. If it is secret, do not commit ${PROJECT_FILE}\n`,
     );
   }
+}
+
+async function readInput(): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of process.stdin) {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.length > MAX_BYTES)
+      throw new Error('Cannot read standard input: it is larger than 1 MB');
+  }
+  return fromByteString(cleanText(bytes));
 }
 
 function printSection(title: string, lines: readonly string[]): void {

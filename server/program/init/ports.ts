@@ -14,6 +14,8 @@ interface PortMapping {
 
 const MAPPING = /^(?:(?:(.*):)?(\d*)(?:-\d+)?:)?(\d+)(?:-(\d+))?(?:\/tcp)?$/i;
 const MAX_PORT = 65_535;
+/** Also the most nodes that one container has. */
+const MAX_RANGE = 100;
 
 export function isPort(port: number): boolean {
   return Number.isInteger(port) && port > 0 && port <= MAX_PORT;
@@ -43,4 +45,15 @@ export function localAddresses(service: ComposeService, port: number): string[] 
     service.notes.add(`port ${hostPort} is served on localhost instead of ${ip}`);
     return `localhost:${hostPort}`;
   });
+}
+
+/** All addresses on the host that a service publishes, whatever they lead to. */
+export function publishedBy(service: ComposeService): string[] {
+  return mappingsOf(service).flatMap(({ first, last, published }) =>
+    range(published, published && last - first + 1).map((port) => `localhost:${port}`),
+  );
+}
+
+export function range(first: number, length: number): number[] {
+  return Array.from({ length: Math.min(length, MAX_RANGE) }, (_, i) => first + i).filter(isPort);
 }

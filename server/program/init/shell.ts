@@ -1,27 +1,55 @@
 /** Splits commands and shell scripts into words. Nothing is run. */
 import { type ParseEntry, parse } from 'shell-quote';
-import { interpolate } from './variables.js';
+import { interpolate, UNKNOWN } from './variables.js';
 
-/** Stands for text that is known only when the container runs. */
-export const UNKNOWN = '__known_at_runtime__';
+/** Ends a note on something that may change any setting. */
+export const CHECK_SETTINGS = 'so check requirepass, port and its other settings';
 
 export interface ShellCommand {
   readonly words: string[];
   /** The text of a here-document. */
   readonly input?: string | undefined;
+  /** Whether `||` precedes it. */
+  readonly isAlternative?: boolean;
   output?: { readonly path: string; readonly appends: boolean };
 }
 
 /** Up to the next line end, `;` or `&&` that is not in quotes or in a comment. */
 const STATEMENT = /(?:(?<!\S)#[^\n]*|'[^']*'|"(?:\\.|[^"\\])*"|\\.|(?!&&)[^\n;])+/gs;
 const HERE_DOCUMENT = /<<-? *(['"]?)(\w+)\1([^\n]*)\n(.*?)^[ \t]*\2$/gms;
+const SET_BY_SHELL = /^(HOME|HOSTNAME|PWD|RANDOM)$/;
 const SUBSTITUTION = /\$\(((?:[^()]|\([^()]*\))*)\)|`([^`]*)`/g;
 
-/** Splits a string as Compose does: it has quotes, but no variables or comments. */
-export function splitCommand(command: string | readonly string[]): string[] {
-  if (typeof command !== 'string') return [...command];
+/** A word of Compose's `command`, or the operator at which Compose stops reading. */
+const COMPOSE_WORD =
+  /\d*>|[;&|<]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|`[^`]*`|\$\([^)]*\)|[^\s;&|<>])+/gs;
+
+/** Splits a string that has quotes, but no variables, operators or comments. */
+export function splitCommand(command: string): string[] {
   const masked = command.replace(/[%$#&;|<>()]/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
   return parse(masked).map((entry) => decodeURIComponent(wordOf(entry) ?? ''));
+}
+
+/** Splits `command` or `entrypoint`. @param onCut - Called if Compose drops the rest. */
+export function composeWords(command: string, onCut: () => void): string[] {
+  const words = command.match(COMPOSE_WORD) ?? [];
+  const end = words.findIndex((word) => /^(\d*>|[;&|<])$/.test(word));
+  if (end >= 0) onCut();
+  const unescaped = (text: string) =>
+    text.replace(/\\(.)/gs, (_, one) => ({ n: '\n', t: '\t' })[one as 'n'] ?? one);
+  return words
+    .slice(0, end < 0 ? undefined : end)
+    .map((word) =>
+      word.replace(
+        /'([^']*)'|"((?:\\.|[^"\\])*)"|\\./gs,
+        (all, single, double = all) => single ?? unescaped(double),
+      ),
+    );
+}
+
+/** What a shell makes of a variable without quotes around it. Quotes in its value stay. */
+export function plainWords(text = ''): string[] {
+  return text.match(/\S+/g) ?? [];
 }
 
 /**
@@ -42,7 +70,13 @@ export function* commandsOf(
     return name;
   };
   const expand = (text: string) =>
-    interpolate(text, (name) => asides.get(name)?.() ?? variables.get(name));
+    interpolate(
+      text,
+      (name) =>
+        asides.get(name)?.() ??
+        variables.get(name) ??
+        (SET_BY_SHELL.test(name) ? UNKNOWN : undefined),
+    );
   const flattened = script
     .replace(
       SUBSTITUTION,
@@ -79,7 +113,7 @@ function* splitAtOperators(
       operator = (entry as { op?: string }).op ?? '';
       if (/[<>]/.test(operator)) continue;
       yield command;
-      command = { words: [] };
+      command = { words: [], isAlternative: operator === '||' };
     } else if (operator === '<<') command = { ...command, input: asides.get(word)?.() };
     else if (operator.includes('>')) command.output ??= { path: word, appends: operator === '>>' };
     else command.words.push(word);

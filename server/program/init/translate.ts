@@ -1,10 +1,16 @@
 /** Translates a Compose project into the text of `valkey-ts.config.json`, and a report. */
+import { join } from 'node:path';
+import { addressKey } from '../../redirect/address.js';
+import { addressesIn } from '../../redirect/variables.js';
 import type { ComposeProject } from './compose-project.js';
 import { ServiceContainer } from './container.js';
 import { entriesOf, type ServerEntry } from './entries.js';
+import { isFile } from './files.js';
 import { nodesOf } from './nodes.js';
+import { publishedBy } from './ports.js';
 import type { ComposeService } from './service.js';
 import { groupsOf, type NodeGroup } from './topology.js';
+import { type OutsideValue, readEnvFile, UNKNOWN } from './variables.js';
 
 export interface ComposeTranslation {
   readonly json: string;
@@ -16,22 +22,32 @@ export interface ComposeTranslation {
   readonly passwordOrigins: readonly string[];
 }
 
-const LOOKS_RELATED = /redis|valkey|sentinel|keydb|dragonfly/i;
+export const LOOKS_RELATED = /redis|valkey|sentinel|keydb|dragonfly/i;
 /** A shorter value is probably part of a password by chance. */
 const MIN_PASSWORD_PART = 4;
+/** The files from which tests usually load their variables. */
+const ENV_FILES = ['.env', '.env.local', '.env.test', '.env.test.local'];
 
 /** @throws {Error} When a file is unreadable, or a server requires a variable that is not set. */
 export async function translate(project: ComposeProject): Promise<ComposeTranslation> {
   // Services that always run come first, so they keep a port that a profile uses too.
   const rank = (service: ComposeService) => Math.sign(service.texts('profiles').length);
-  const services = project.services.toSorted((a, b) => rank(a) - rank(b));
+  const stopped = new Set(project.services.filter((service) => service.scale() === '0'));
+  const services = project.services
+    .filter((one) => !stopped.has(one))
+    .sort((a, b) => rank(a) - rank(b));
   const byMode = new Map(services.map((service) => [`service:${service.name}`, service]));
   const containers = services.map((service) => new ServiceContainer(service));
   const nodes = containers.flatMap((one) =>
     nodesOf(one, byMode.get(one.service.text('network_mode')) ?? one.service),
   );
   const servers = new Set(nodes.map(({ service }) => service));
-  const entries = await entriesOf(groupsOf(nodes, containers));
+  const published = new Set([
+    ...services.flatMap(publishedBy),
+    ...nodes.flatMap(({ local }) => local),
+  ]);
+  const entries = await entriesOf(groupsOf(nodes, containers), published);
+  const hidden = hiddenEnvFile(project.cwd, [...entries.values()]);
   for (const service of servers) {
     const { missing, name, notes } = service;
     if (missing.size > 0)
@@ -45,13 +61,43 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     if (mounts.some(({ target }) => /\/data\/?$/.test(target)))
       service.notes.add('its data volume; exec --dir keeps data between runs');
   return {
-    json: `${JSON.stringify({ listen: true, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
+    json: `${JSON.stringify({ listen: true, defaults: !hidden || undefined, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
     found: [...entries].map(([group, entry]) => summaryOf(group, entry)),
-    notes: [...project.notes, ...notesOf(containers, servers)],
+    notes: [
+      ...project.notes,
+      ...[...stopped].map(({ name }) => `${name}: its scale is 0, so it is left out`),
+      ...notesOf(containers, servers).map((note) => note.replaceAll(UNKNOWN, '?')),
+      ...(hidden
+        ? [
+            `${hidden}: it names a server, so exec does not add REDIS_URL or serve the default address`,
+          ]
+        : []),
+    ],
     passwordOrigins: [
       ...new Set([...entries].flatMap(([group, entry]) => passwordOrigins(group, entry))),
     ],
   };
+}
+
+/**
+ * The variables of `exec` would take priority over a file that the tests load. That matters if the file names a served
+ * local address other than the first, or a database or user.
+ */
+function hiddenEnvFile(cwd: string, entries: readonly ServerEntry[]): string | undefined {
+  const served = entries.flatMap(({ addresses, sentinel }) => [
+    ...addresses,
+    ...(sentinel?.addresses ?? []),
+  ]);
+  return ENV_FILES.filter((name) => isFile(join(cwd, name))).find((name) => {
+    const variables = new Map<string, OutsideValue>();
+    readEnvFile(join(cwd, name), variables, () => undefined);
+    const env = Object.fromEntries([...variables].map(([key, { value }]) => [key, value]));
+    return addressesIn(env).some(({ address, url = '' }) => {
+      const key = address ? addressKey(address) : '';
+      const differs = key !== served[0] || /\/0*[1-9]\d*$|\?|\/\/(?!default:)[^:@]+:.*@/.test(url);
+      return key.startsWith('localhost:') && served.includes(key) && differs;
+    });
+  });
 }
 
 function withoutEmpty(_key: string, value: unknown): unknown {

@@ -1,6 +1,6 @@
 /** Compose's variables: `.env` files, and references such as `${NAME:-default}`. */
 import { relative } from 'node:path';
-import { MAX_BYTES, readSmallFile } from './files.js';
+import { countText, MAX_BYTES, readSmallFile } from './files.js';
 
 /** A value from outside the Compose file. */
 export interface OutsideValue {
@@ -11,55 +11,85 @@ export interface OutsideValue {
 
 export type ComposeVariables = ReadonlyMap<string, OutsideValue>;
 
-const ASSIGNMENT =
-  /^[ \t]*(?:export +)?([\w.-]+)[ \t]*[=:][ \t]*(?:'((?:\\'|[^'])*)'|"((?:\\.|[^"\\])*)"|(.*))/gm;
-const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$' };
+/** Stands for text that is known only when the container runs. */
+export const UNKNOWN = '__known_at_runtime__';
+
+/** A comment, a name alone, or a name with a value in single quotes, in double quotes, or without any. */
+const STATEMENT =
+  /#.*|(?:export[ \t]+)?([\w.[\]-]+)[ \t]*(?:[=:][ \t]*(?:'((?:\\[\s\S]|[^'\\])*)'|"((?:\\[\s\S]|[^"\\])*)"|(.*)))?/g;
+/** With `format: raw`, a value is never quoted or interpolated. */
+const RAW_STATEMENT = /^[ \t]*([^#=\s]+)(?:=(.*))?$/gm;
+const ESCAPES = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', $: '$$' };
 
 /**
  * The `dotenv` package and `util.parseEnv` would change passwords: unlike Compose, they end a value at any `#`. They
  * also do not tell which values had single quotes, and must not be interpolated.
+ *
+ * @param variables - Those of earlier files, to which this adds.
+ * @param outer - Takes priority in references, and gives the value of a name alone.
  */
-export function readEnvFile(path: string, outer: ComposeVariables): ComposeVariables {
-  const variables = new Map<string, OutsideValue>();
+export function readEnvFile(
+  path: string,
+  variables: Map<string, OutsideValue>,
+  outer: (name: string) => string | undefined,
+  isRaw = false,
+): void {
   const origin = relative('.', path);
-  const lookUp = (name: string) => (outer.get(name) ?? variables.get(name))?.value;
-  for (const [, name = '', literal, quoted, bare = ''] of readSmallFile(path).matchAll(
-    ASSIGNMENT,
-  )) {
-    const template =
-      quoted?.replace(/\\([nrt$"\\])/g, (_, letter) => ESCAPES[letter] ?? letter) ??
-      bare.replace(/\s#.*/, '').trim();
-    const value = literal?.replaceAll("\\'", "'") ?? interpolate(template, lookUp);
-    variables.set(name, { value, origin });
+  const lookUp = (name: string) => outer(name) ?? variables.get(name)?.value;
+  const statements = readSmallFile(path).matchAll(isRaw ? RAW_STATEMENT : STATEMENT);
+  for (const [, name, literal, quoted, bare] of statements) {
+    if (name === undefined) continue;
+    const template = quoted === undefined ? bare?.replace(/ #.*/, '').trim() : unescaped(quoted);
+    const given = isRaw ? literal : literal?.replaceAll("\\'", "'");
+    const value = template === undefined ? (given ?? outer(name)) : interpolate(template, lookUp);
+    if (value !== undefined) variables.set(name, { value, origin });
   }
-  return variables;
 }
 
-/** Replaces `$$`, `$NAME`, `${NAME}`, and the forms with `-`, `+` or `?`, which may be nested. */
+function unescaped(text: string): string {
+  return text.replace(/\\(?:0([0-3][0-7]{2})|([abfnrtv$"\\]))/g, (_, octal, letter) =>
+    octal ? String.fromCharCode(Number.parseInt(octal, 8)) : (ESCAPES[letter as '$'] ?? letter),
+  );
+}
+
+/** Replaces `$$`, `$NAME`, `${NAME}`, and the forms with `-`, `+` or `?`, which may be nested. Other forms are `UNKNOWN`. */
 export function interpolate(
   text: string,
   lookUp: (name: string) => string | undefined,
   onMissing?: (name: string, isRequired: boolean) => void,
 ): string {
-  const tokens = text.split(/(\$\$|\$[a-z_]\w*|\$\{\w+(?::?[-+?]|\})|\})/i).reverse();
-  const readUntil = (end: string | undefined, isUsed: boolean): string => {
-    let result = '';
-    for (let token = tokens.pop(); token !== undefined && token !== end; token = tokens.pop()) {
-      result += expand(token, isUsed);
-      if (result.length > MAX_BYTES) throw new Error('A variable expands to more than 1 MB');
-    }
-    return result;
-  };
-  const expand = (token: string, isUsed: boolean): string => {
-    const [, name, colon, operator] = /^\$\{?([a-z_]\w*)(?:(:?)([-+?])|\})?$/i.exec(token) ?? [];
-    if (name === undefined) return token === '$$' ? '$' : token;
+  const pattern = /\$(?:(\$)|([a-z_]\w*)|\{(?:([a-z_]\w*)(?:\}|(:?)([-+?]))|[^}]*\}?))/gi;
+  const expand = ([, dollar, plain, name = plain, colon, operator]: RegExpExecArray): string => {
+    const start = pattern.lastIndex;
+    const end = operator ? closingBrace(text, start) : start - 1;
+    if (name === undefined || end < 0) return dollar ?? UNKNOWN;
+    pattern.lastIndex = end + 1;
     const value = lookUp(name);
     const isSet = value !== undefined && !(colon && value === '');
-    const usesOperand = operator === (isSet ? '+' : '-');
-    const operand = operator ? readUntil('}', isUsed && usesOperand) : '';
-    if (usesOperand) return operand;
-    if (isUsed && !isSet && operator !== '+') onMissing?.(name, operator === '?');
+    if (operator === (isSet ? '+' : '-'))
+      return interpolate(text.slice(start, end), lookUp, onMissing);
+    if (!isSet && operator !== '+') onMissing?.(name, operator === '?');
     return value ?? '';
   };
-  return readUntil(undefined, true);
+  let result = '';
+  let done = 0;
+  for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
+    result += text.slice(done, match.index) + expand(match);
+    done = pattern.lastIndex;
+    if (result.length > MAX_BYTES) throw new Error('A variable expands to more than 1 MB');
+  }
+  countText(text.length + result.length);
+  return result + text.slice(done);
+}
+
+/** Braces in an operand pair up. If they do not, Compose takes the last one of the line. -1 if there is none. */
+function closingBrace(text: string, start: number): number {
+  let last = -1;
+  let at = start;
+  for (let depth = 1; depth > 0 && at < text.length && text[at] !== '\n'; at++) {
+    if (text[at] === '{') depth++;
+    if (text[at] === '}') [last, depth] = [at, depth - 1];
+  }
+  countText(at - start);
+  return last;
 }

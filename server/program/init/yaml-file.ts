@@ -1,5 +1,6 @@
-/** Parses the YAML of a Compose file. Scalars stay strings, so a password such as `007` keeps its spelling. */
+/** Parses the YAML of a Compose file. All scalars become strings. */
 import {
+  type Alias,
   type Document,
   isAlias,
   isNode,
@@ -11,7 +12,7 @@ import {
   visit,
 } from 'yaml';
 import { isPlainObject } from '../../../protocol/checks.js';
-import { readSmallFile, unreadable } from './files.js';
+import { unreadable } from './files.js';
 
 export type YamlMap = Readonly<Record<string, unknown>>;
 
@@ -30,13 +31,13 @@ export function asList(value: unknown): unknown[] {
 }
 
 /** @throws {Error} When it is invalid. The message has the line's number but not its text, which may be a password. */
-export function readYamlDocuments(path: string): YamlMap[] {
+export function readYamlDocuments(path: string, text: string): YamlMap[] {
   const lineCounter = new LineCounter();
   const failAt = (offset: number | undefined, reason: string) => {
     throw unreadable(path, `line ${lineCounter.linePos(offset ?? 0).line}: ${reason}`);
   };
   const fail: Fail = (node, reason) => failAt(node.range?.[0], reason);
-  const documents = parseAllDocuments(readSmallFile(path), {
+  const documents = parseAllDocuments(text, {
     schema: 'failsafe',
     customTags: ['null'],
     merge: true,
@@ -60,21 +61,25 @@ export function readYamlDocuments(path: string): YamlMap[] {
 
 /** The package's own limit counts the uses of an anchor whatever its size, so it would reject ordinary files. */
 function checkAliases(document: Document, fail: Fail): void {
-  const sizes = new Map<string, number>();
+  const anchors = new Map<string, { node: Exclude<Node, Alias>; size: number }>();
   let copied = 0;
   const sizeOf = (node: unknown): number => {
     if (isPair(node)) return sizeOf(node.key) + sizeOf(node.value);
     if (!isNode(node)) return 0;
     if (isAlias(node)) {
-      const size = sizes.get(node.source) ?? fail(node, 'The alias has no anchor');
+      const { node: source, size } =
+        anchors.get(node.source) ?? fail(node, 'The alias has no anchor');
+      // The package's own method takes quadratic time.
+      node.resolve = () => source;
       copied += size;
       return copied > MAX_COPIED_NODES ? fail(node, 'The aliases expand to too many values') : size;
     }
     // An alias within its own anchor never ends.
-    if (node.anchor) sizes.set(node.anchor, Number.POSITIVE_INFINITY);
+    if (node.anchor) anchors.set(node.anchor, { node, size: Number.POSITIVE_INFINITY });
     const items: unknown[] = isScalar(node) ? [] : node.items;
     const size = items.reduce((sum: number, item) => sum + sizeOf(item), 1);
-    if (node.anchor) sizes.set(node.anchor, size);
+    if (node.anchor && anchors.get(node.anchor)?.node === node)
+      anchors.set(node.anchor, { node, size });
     return size;
   };
   sizeOf(document.contents);
@@ -92,7 +97,23 @@ function checkAndMarkKeys(document: Document, fail: Fail): void {
         const tag = isNode(value) ? value.tag : undefined;
         if (tag === '!reset' || tag === '!override') key.value += REPLACES;
         if (tag === '!reset') pair.value = null;
+        if (isScalar(value) && value.type === 'PLAIN' && typeof value.value === 'string' && !tag)
+          value.value = asComposePrints(value.value);
       }
     },
   });
+}
+
+/** Compose parses a value without quotes and prints it again, so a container gets `7` for the password `007`. */
+function asComposePrints(text: string): string {
+  if (/^(True|TRUE|False|FALSE)$/.test(text)) return text.toLowerCase();
+  if (/^\d{4}-\d\d-\d\d$/.test(text)) return `${text} 00:00:00 +0000 UTC`;
+  const [, sign, digits = ''] = /^(?!_)([-+]?)([\w.+-]{1,99})$/.exec(text) ?? [];
+  const plain = digits.replaceAll('_', '').replace(/^0(?=[0-7]+$)/, '0o');
+  if (/^(0x[\da-f]+|0o[0-7]+|0b[01]+|[1-9]\d*)$/i.test(plain) && BigInt(plain) < 2n ** 64n)
+    return `${sign === '-' ? '-' : ''}${BigInt(plain)}`;
+  const number = Number(sign + plain);
+  if (!/^(\.\d+|\d+(\.\d*)?)(e[-+]?\d+)?$/i.test(plain) || !Number.isFinite(number)) return text;
+  const isShort = number === 0 || (Math.abs(number) >= 1e-4 && Math.abs(number) < 1e6);
+  return isShort ? String(number) : number.toExponential().replace(/(?<=e.)\d$/, '0$&');
 }

@@ -1,8 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { startDecoy } from '../../helpers/decoy.js';
 import { freePort, freePorts } from '../../helpers/ports.js';
-import { project, VALKEY_TS } from '../../helpers/project.js';
+import { exec, project, VALKEY_TS } from '../../helpers/project.js';
 
 const INIT = [...VALKEY_TS, 'init'];
 const FILE = 'valkey-ts.config.json';
@@ -21,7 +23,11 @@ t.test('exec serves what init has written', async (t) => {
     watch: redis(3, '--sentinel monitor shop main 6379 1', 26379),
     cluster: { image: 'grokzen/redis-cluster', ports: [`${port + 4}-${port + 6}:7000-7002`] },
   };
-  const { run } = project(t, { 'docker-compose.yml': { services }, '.env': 'PW=sesame' });
+  const { run } = project(t, {
+    'docker-compose.yml': { services },
+    '.env': 'PW=sesame',
+    'package.json': { scripts: { test: 'jest' } },
+  });
   const { code, stderr, stdout } = await run(INIT);
   t.equal(code, 0);
   t.matchStrict(stdout, /locked: redis@7.4 at .*container: dir\n.*valkey-ts exec -- npm test\n$/s);
@@ -60,6 +66,103 @@ t.test('init writes nothing after an error, and never overwrites', async (t) => 
   write(FILE, 'mine');
   await fails(['db.yml'], /already exists/);
   t.equal(readFileSync(join(cwd, FILE), 'utf8'), 'mine');
+});
+
+t.test('an unpublished port is served if it is free, and is not needed', async (t) => {
+  const [free, decoy] = [await freePort(), await startDecoy(t)];
+  const withoutPreload = (...requests) => [
+    'env',
+    'NODE_OPTIONS=',
+    process.execPath,
+    'requests.cjs',
+    ...requests,
+  ];
+  const { cwd, run, write } = project(t);
+  const initAt = (port: number) => {
+    rmSync(join(cwd, FILE), { force: true });
+    write('compose.yaml', { services: { db: { image: 'redis', command: `--port ${port}` } } });
+    return run(INIT);
+  };
+  await initAt(free);
+  const direct = await run(exec('--', ...withoutPreload(`${free} INCR n`, 'REDIS_PORT INCR n')));
+  t.strictSame(direct, { code: 0, stdout: '[":1",":2"]\n', stderr: '' });
+  const together = await Promise.all(
+    [1, 2, 3].map(() => run(exec('--', ...withoutPreload('REDIS_PORT INCR n')))),
+  );
+  t.strictSame(
+    together.map(({ stdout }) => stdout),
+    Array(3).fill('[":1"]\n'),
+  );
+  const requests = ['REDIS_PORT INCR n', '6379 INCR n'];
+  const preset = await run(['node', '--import=valkey-ts/register', 'requests.cjs', ...requests]);
+  t.equal(preset.stdout, '[":1",":2"]\n');
+  await initAt(decoy.port);
+  t.matchStrict(await run(exec('node', 'requests.cjs', ...requests, `${decoy.port} INCR n`)), {
+    stdout: /^\[":1",":2",":3"\]/,
+    stderr: /another process listens/,
+  });
+  t.matchStrict(await run(exec('--listen', 'true')), { code: 1, stderr: /cannot listen at/ });
+  t.equal(decoy.connections(), 0);
+});
+
+t.test('a file without the key defaults adds no variable and no address', async (t) => {
+  const { run } = project(t, { [FILE]: { listen: true, servers: [{ addresses: ['db:6379'] }] } });
+  const script =
+    'JSON.stringify([process.env.REDIS_URL, process.env.VALKEY_TS_ROUTES.includes("localhost")])';
+  t.equal((await run(exec('node', '-p', script))).stdout, '[null,false]\n');
+});
+
+t.test('init reads standard input and --env-file', async (t) => {
+  const db = { image: 'redis', command: '--requirepass $A$B$$C' };
+  const { cwd, start } = project(t, { '.env': 'A=wrong', a: 'A=1', b: 'B=2' });
+  const child = start([...INIT, '--env-file', 'a', '--env-file=b', '-']);
+  child.stdin.end(JSON.stringify({ services: { db } }));
+  t.strictSame(await once(child, 'exit'), [0, null]);
+  t.strictSame(JSON.parse(readFileSync(join(cwd, FILE), 'utf8')).servers[0].config, {
+    requirepass: '12$C',
+  });
+});
+
+t.test('without a server at the root, init names the files that have one', async (t) => {
+  const services = { db: { image: 'redis' } };
+  const { run, write } = project(t, {
+    'compose.test.yml': { services },
+    'tests/a b/docker-compose.yml': { services },
+    '.devcontainer/compose.yaml': { services: { db: { image: `redis:\${TAG:?}` } } },
+    '.github/workflows/ci.yml': { on: 'push', jobs: { test: { services } } },
+    '.github/workflows/docs.yml': { name: 'redis', on: 'push', jobs: { docs: {} } },
+    'docker/compose.yaml': { services: { db: { image: 'postgres' } } },
+  });
+  const expected = [
+    'compose.test.yml',
+    "'tests/a b/docker-compose.yml'",
+    '.devcontainer/compose.yaml',
+    '.github/workflows/ci.yml',
+  ];
+  for (const reason of [/Found none of/, /Found no Redis/]) {
+    const result = await run(INIT);
+    t.strictSame(result.stdout.match(/(?<=valkey-ts init ).*/g), expected);
+    t.matchStrict(result, { code: 1, stdout: /exec needs no file/, stderr: reason });
+    write('compose.yaml', { services: { db: { image: 'postgres' } } });
+  }
+});
+
+t.test("init suggests the project's package manager and test script", async (t) => {
+  const cases = [
+    [{ 'pnpm-lock.yaml': '' }, { test: 'jest' }, 'pnpm exec valkey-ts exec -- pnpm test'],
+    [{ 'app/bun.lock': '' }, { test: 'jest' }, 'bunx valkey-ts exec -- bun run test'],
+    [
+      { 'package.json': { packageManager: 'yarn@4.0.0' } },
+      { test: 'echo "Error: no test specified"', 'test:e2e': 'jest' },
+      'yarn valkey-ts exec -- yarn run test:e2e',
+    ],
+    [{ 'package-lock.json': '' }, { test: 'valkey-ts exec -- jest' }, 'npm test'],
+    [{ 'package-lock.json': '' }, {}, 'npx valkey-ts exec -- COMMAND'],
+  ] as const;
+  for (const [files, scripts, expected] of cases) {
+    const { run } = project(t, { ...files, 'app/package.json': { scripts } });
+    t.equal((await run(INIT, {}, 'app')).stdout.split('\n').at(-2), `  ${expected}`);
+  }
 });
 
 t.test('a configuration file named init starts a server', async (t) => {

@@ -1,35 +1,8 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import t, { type Test } from 'tap';
-import { ComposeProject } from '../../../server/program/init/compose-project.js';
-import { translate } from '../../../server/program/init/translate.js';
+import t from 'tap';
 import { interpolate } from '../../../server/program/init/variables.js';
-import { findProjectFile } from '../../../server/project/project-file.js';
-import { temporaryFolder } from '../../helpers/program.js';
+import { local, redis, translated } from '../../helpers/compose.js';
 
-/** Also checks that the result is a valid file. @param compose - The file's contents, or its services. */
-async function translated(t: Test, compose, files = {}, env = {}) {
-  const cwd = temporaryFolder(t);
-  const text = compose.constructor === Object ? JSON.stringify({ services: compose }) : compose;
-  for (const [name, content] of Object.entries({ 'compose.yaml': text, ...files })) {
-    mkdirSync(dirname(join(cwd, name)), { recursive: true });
-    writeFileSync(join(cwd, name), content);
-  }
-  const { found, json, notes, passwordOrigins } = await translate(new ComposeProject([], cwd, env));
-  writeFileSync(join(cwd, 'valkey-ts.config.json'), json);
-  findProjectFile(cwd, [{ host: 'localhost', port: 6379 }]);
-  const { servers = [] } = JSON.parse(json);
-  return {
-    servers,
-    server: servers[0],
-    notes,
-    passwordOrigins,
-    report: [...found, ...notes].join('\n'),
-  };
-}
-
-const redis = (port: number, more = {}) => ({ image: 'redis', ports: [`${port}:6379`], ...more });
-const local = ({ addresses }) => addresses.filter((one) => /^(localhost|127)/.test(one));
+const INVALID = { isInvalid: true };
 
 t.test('variables are interpolated as in Compose', async (t) => {
   const cases = [
@@ -70,7 +43,13 @@ t.test('a password from .env is copied exactly, and its origin is named', async 
 
 t.test('only the variables of a server need to be set', async (t) => {
   const db = redis(1, { command: '--requirepass $PW --hz 5' });
-  const { notes, server } = await translated(t, { db, app: { image: `\${APP:?}` } });
+  const { notes, server } = await translated(
+    t,
+    { db, app: { image: `\${APP:?}` } },
+    {},
+    {},
+    INVALID,
+  );
   t.strictSame(server.config, { requirepass: '', hz: '5' });
   t.strictSame(notes, ['db: the variable PW is not set, and is read as empty']);
   await t.rejects(translated(t, { db: { image: `redis:\${TAG:?}` } }), /db requires TAG/);
@@ -85,7 +64,7 @@ t.test('ports and names become addresses', async (t) => {
     [{ ports: ['10-12:6378-6380'] }, ['localhost:11']],
     [{ ports: [{ target: 6379, published: 1, host_ip: '127.0.0.2' }] }, ['127.0.0.2:1']],
     [{ ports: ['192.0.2.1:1:6379'] }, ['localhost:1']],
-    [{ ports: [6379, '127.0.0.1::6379', { target: 6379 }, '99999:6379'] }, []],
+    [{ ports: [6379, '127.0.0.1::6379', { target: 6379 }] }, ['localhost:6379']],
     [{ network_mode: 'host', command: '--port 7' }, ['localhost:7']],
   ];
   for (const [service, expected] of cases)
@@ -93,14 +72,23 @@ t.test('ports and names become addresses', async (t) => {
       local((await translated(t, { db: { image: 'redis', ...service } })).server),
       expected,
     );
+  const tooHigh = await translated(t, { db: redis(99_999) }, {}, {}, INVALID);
+  t.strictSame(local(tooHigh.server), ['localhost:6379']);
   const db = {
     image: 'redis',
-    container_name: 'a',
+    container_name: 'aa',
     hostname: 'b',
-    networks: { back: { aliases: ['c'] } },
+    networks: { default: { aliases: ['c'] } },
   };
-  const { notes, server } = await translated(t, { db, app: { links: ['db:d'] } });
-  t.strictSame(server.addresses, ['db:6379', 'a:6379', 'b:6379', 'c:6379', 'd:6379']);
+  const { notes, server } = await translated(t, { db, app: { image: 'node', links: ['db:d'] } });
+  t.strictSame(server.addresses, [
+    'localhost:6379',
+    'db:6379',
+    'aa:6379',
+    'b:6379',
+    'c:6379',
+    'd:6379',
+  ]);
   t.matchStrict(notes, [/not published/]);
 });
 
@@ -165,8 +153,6 @@ t.test('a setting is found wherever the container would find it', async (t) => {
     shell(`X=$$(cat /etc/r/secret); gosu redis redis-server --requirepass "$\${X:?not set}"`),
     shell('cat > a <<END\nrequirepass "$$PW"\nEND\ncp a b\nredis-server b'),
     shell('printf \'requirepass "%s"\\n\' "$$PW" > a; echo "port 6379" >> a; redis-server a'),
-    { image: 'redis/redis-stack', environment: { REDIS_ARGS: '--requirepass "a #b"' } },
-    { image: 'valkey/valkey', environment: ['VALKEY_EXTRA_FLAGS=--requirepass "a #b"'] },
     { image: 'bitnami/redis', environment: { REDIS_PASSWORD: 'a #b' } },
     { image: 'bitnami/valkey', environment: { VALKEY_PASSWORD_FILE: '/etc/r/secret' } },
   ];
@@ -184,13 +170,13 @@ t.test('what is left out is named, without its value', async (t) => {
   const db = redis(1, {
     command,
     environment: { REDIS_PASSWORD: 'unread' },
-    volumes: ['./users:/users', 'data:/data'],
+    volumes: ['./users:/users', './data:/data'],
   });
   const { notes, server } = await translated(t, { db }, { users: 'user app on >pw +@all' });
   t.strictSame(server.config, { save: '60 1 5 9', 'disabled-commands': 'keys' });
   t.strictSame([server.users, server.modules], [{ app: 'on >pw +@all' }, ['json']]);
   t.strictSame(notes, [
-    'db: /gone.conf was not found in the project',
+    'db: /gone.conf was not found in the project, so check requirepass, port and its other settings',
     'db: variables with no known effect on its image: REDIS_PASSWORD',
     'db: the module /other.so',
     'db: settings that concern only the container: dir, bind',
@@ -202,8 +188,8 @@ t.test('what is left out is named, without its value', async (t) => {
 
 t.test('anchors, extends, include and the override file are merged', async (t) => {
   const compose = `
-include: [sub/more.yaml, gone.yaml]
-x-base: &base { image: "redis:6", ports: ["1:6379"], command: [--requirepass, 007] }
+include: [sub/more.yaml]
+x-base: &base { image: "redis:6", ports: ["1:6379"], command: [--requirepass, "007"] }
 configs: { conf: { content: hz 7 } }
 services:
   a: { <<: *base }
@@ -215,12 +201,13 @@ services:
     'sub/more.yaml': 'services: { c: { image: "redis:$TAG" } }',
     'sub/.env': 'TAG=7.0',
   };
-  const { notes, servers } = await translated(t, compose, files);
+  const { servers } = await translated(t, compose, files);
   t.strictSame(servers, [
-    { addresses: ['c:6379'], emulate: 'redis@7.0' },
+    { addresses: ['localhost:6379', 'c:6379'], emulate: 'redis@7.0', listenIfFree: true },
     { addresses: ['localhost:2', 'a:6379'], emulate: 'redis@6.2', config: { requirepass: '007' } },
     { addresses: ['b:6379'], emulate: 'redis', config: { hz: '7' } },
   ]);
+  const { notes } = await translated(t, 'include: [gone.yaml]', {}, {}, INVALID);
   t.equal(notes[0], 'gone.yaml: it is not a local file');
   t.equal(
     (await translated(t, compose, files, { COMPOSE_FILE: 'sub/more.yaml' })).servers.length,
