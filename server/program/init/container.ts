@@ -2,7 +2,7 @@
 import { join, posix, relative } from 'node:path';
 import { quote } from 'shell-quote';
 import { readDockerfile } from './dockerfile.js';
-import { isFile, MAX_BYTES, readSmallFile } from './files.js';
+import { countText, isFile, MAX_BYTES, readSmallFile } from './files.js';
 import { imageParts, serverImage } from './images.js';
 import type { ComposeService, Mount } from './service.js';
 import {
@@ -118,6 +118,7 @@ export class ServiceContainer {
       return void this.service.notes.add(
         `scripts that are too long or too many, ${CHECK_SETTINGS}`,
       );
+    countText(0, script.length);
     const substitute = (command: string) => {
       const [program = '', ...operands] = splitCommand(command);
       return (program === 'cat' && this.outputOf(program, operands)?.trimEnd()) || UNKNOWN;

@@ -12,6 +12,10 @@ export interface Dockerfile {
   entrypoint?: string[];
   command?: string[];
   hasRun?: boolean;
+  /** Whether `command` is from an earlier stage, so that ENTRYPOINT removes it. */
+  inheritsCommand?: boolean;
+  /** The values of ARG, which the container does not see. */
+  readonly args: Map<string, string>;
   readonly variables: Map<string, string>;
   readonly mounts: Mount[];
 }
@@ -20,32 +24,32 @@ type Instruction = readonly [name: string, text: string];
 
 /** The stage that Compose builds. Empty if the service has no Dockerfile. */
 export function readDockerfile(service: ComposeService): Dockerfile {
-  let stage: Dockerfile = { variables: new Map(), mounts: [] };
+  // The arguments before the first FROM.
+  const globals = new Map<string, string>();
+  let stage: Dockerfile = { args: globals, variables: new Map(), mounts: [] };
   const context = service.buildContext();
   if (context === undefined) return stage;
   const given = service.pairs('build', 'args');
   const target = service.text('build', 'target').toLowerCase();
   const stages = new Map<string, Dockerfile>();
-  /** The arguments before the first FROM. */
-  const globals = new Map<string, string>();
-  let args = globals;
   for (const [name, text] of instructionsOf(service, context)) {
     if (name === 'FROM' && stages.has(target)) break;
     const words = wordsOf(text, (key) =>
-      name === 'FROM' ? globals.get(key) : (stage.variables.get(key) ?? args.get(key)),
+      name === 'FROM' ? globals.get(key) : (stage.variables.get(key) ?? stage.args.get(key)),
     );
     if (name === 'FROM') {
       const [image = '', , label] = words;
-      stage = structuredClone(stages.get(image.toLowerCase())) ?? {
+      const base = stages.get(image.toLowerCase()) ?? {
         image,
+        args: new Map(),
         variables: new Map(),
         mounts: [],
       };
-      args = new Map(stages.has(image.toLowerCase()) ? args : []);
+      stage = { ...structuredClone(base), inheritsCommand: true };
       if (label) stages.set(label.toLowerCase(), stage);
     } else if (name === 'ARG') {
       for (const [key = '', usual] of words.map((word) => word.split(/=(.*)/s)))
-        args.set(key, given.get(key) ?? usual ?? globals.get(key) ?? '');
+        stage.args.set(key, given.get(key) ?? usual ?? globals.get(key) ?? '');
     } else apply(stage, [name, text], words, context);
   }
   if (stage.hasRun) service.notes.add(`the RUN lines of its Dockerfile, ${CHECK_SETTINGS}`);
@@ -82,10 +86,14 @@ function apply(
   const [first = '', ...others] = words;
   const inImage = (target = '') => posix.resolve(stage.directory ?? '/data', target);
   if (name === 'WORKDIR') stage.directory = inImage(first);
-  else if (name === 'CMD') stage.command = listOf(text) ?? ['sh', '-c', text];
-  else if (name === 'ENTRYPOINT') stage.entrypoint = listOf(text) ?? ['sh', '-c', text];
   else if (name === 'RUN') stage.hasRun = true;
-  else if (name === 'ENV') {
+  else if (name === 'CMD') {
+    stage.command = listOf(text) ?? ['sh', '-c', text];
+    stage.inheritsCommand = false;
+  } else if (name === 'ENTRYPOINT') {
+    stage.entrypoint = listOf(text) ?? ['sh', '-c', text];
+    if (stage.inheritsCommand) stage.command = [];
+  } else if (name === 'ENV') {
     const pairs = first.includes('=')
       ? words.map((word) => word.split(/=(.*)/))
       : [[first, others.join(' ')]];

@@ -17,9 +17,9 @@ export function resetTextCount(): void {
   totalText = 0;
 }
 
-/** @throws {Error} When the project has needed too much text. */
-export function countText(length: number): void {
-  totalText += length + TEXT_OVERHEAD;
+/** @param count - The number of texts that have this length together. @throws {Error} When the project has too many. */
+export function countText(length: number, count = 1): void {
+  totalText += length + count * TEXT_OVERHEAD;
   if (totalText > MAX_TOTAL_TEXT) throw new Error('The project expands to more than 20 MB of text');
 }
 

@@ -1,6 +1,7 @@
 /** The ports that a service publishes on the host. */
 import { isIPv4 } from 'node:net';
 import { hostKey } from '../../redirect/address.js';
+import { countText } from './files.js';
 import type { ComposeService } from './service.js';
 
 /** A range of container ports. */
@@ -55,5 +56,6 @@ export function publishedBy(service: ComposeService): string[] {
 }
 
 export function range(first: number, length: number): number[] {
+  countText(0, Math.min(length, MAX_RANGE));
   return Array.from({ length: Math.min(length, MAX_RANGE) }, (_, i) => first + i).filter(isPort);
 }

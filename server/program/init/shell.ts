@@ -1,5 +1,6 @@
 /** Splits commands and shell scripts into words. Nothing is run. */
 import { type ParseEntry, parse } from 'shell-quote';
+import { countText } from './files.js';
 import { interpolate, UNKNOWN } from './variables.js';
 
 /** Ends a note on something that may change any setting. */
@@ -22,7 +23,7 @@ const SUBSTITUTION = /\$\(((?:[^()]|\([^()]*\))*)\)|`([^`]*)`/g;
 
 /** A word of Compose's `command`, or the operator at which Compose stops reading. */
 const COMPOSE_WORD =
-  /\d*>|[;&|<]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|`[^`]*`|\$\([^)]*\)|[^\s;&|<>])+/gs;
+  /\d*>|[;&|<]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|`[^`]*`|\$\([^()]*\)|[^\s;&|<>])+/gs;
 
 /** Splits a string that has quotes, but no variables, operators or comments. */
 export function splitCommand(command: string): string[] {
@@ -33,6 +34,7 @@ export function splitCommand(command: string): string[] {
 /** Splits `command` or `entrypoint`. @param onCut - Called if Compose drops the rest. */
 export function composeWords(command: string, onCut: () => void): string[] {
   const words = command.match(COMPOSE_WORD) ?? [];
+  countText(0, words.length);
   const end = words.findIndex((word) => /^(\d*>|[;&|<])$/.test(word));
   if (end >= 0) onCut();
   const unescaped = (text: string) =>

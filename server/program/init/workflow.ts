@@ -1,4 +1,5 @@
 /** Rewrites the `services` of a GitHub workflow as those of a Compose file. */
+import { countText } from './files.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';
 import { UNKNOWN } from './variables.js';
 import { asList, asMap, type YamlMap } from './yaml-file.js';
@@ -53,10 +54,12 @@ function serviceOf(given: unknown, job: YamlMap, workflow: YamlMap): WorkflowSer
     return UNKNOWN;
   };
   // A workflow has none of Compose's variables.
-  const textOf = (value: unknown) =>
-    (typeof value === 'string' ? value : '')
-      .replace(/\$\{\{(.*?)(?:\}\}|$)/gs, (_, expression) => evaluate(expression))
-      .replaceAll('$', () => '$$');
+  const textOf = (value: unknown) => {
+    const text = typeof value === 'string' ? value : '';
+    const result = text.replace(/\$\{\{(.*?)(?:\}\}|$)/gs, (_, expression) => evaluate(expression));
+    countText(text.length + result.length);
+    return result.replaceAll('$', () => '$$');
+  };
   const { command, entrypoint, env, image = given, options, ports, volumes } = asMap(given);
   const value: Record<string, string | string[]> = {
     image: textOf(image),

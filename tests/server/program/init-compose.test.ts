@@ -164,12 +164,15 @@ CMD redis-server --requirepass "$ONE,$TWO,$WORD"
 FROM base AS own
 ENTRYPOINT ["redis-server"]
 CMD ["--requirepass", "own"]
+FROM own AS bare
+ENTRYPOINT ["redis-server", "--requirepass", "bare"]
 FROM node:20 AS web`;
   const cases = [
     [{}, undefined],
     [{ target: 'base' }, 'redis@7.4 usual,$WORD,'],
     [{ target: 'base', args: ['TAG=6.2', 'WORD'] }, 'redis@6.2 shell,$WORD,'],
     [{ target: 'own', args: { TAG: '7.0', OTHER: null } }, 'redis@7.0 own'],
+    [{ target: 'bare' }, 'redis@7.4 bare'],
     [{ dockerfile_inline: 'FROM redis:6.2\nCMD ["--requirepass", "inline"]' }, 'redis@6.2 inline'],
   ];
   for (const [build, expected] of cases) {
