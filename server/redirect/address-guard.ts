@@ -299,6 +299,9 @@ class AddressGuard {
   private lookUp(host: unknown): Promise<dns.LookupAddress> | undefined {
     this.activePreset?.update();
     if (typeof host !== 'string' || !isHostName(host) || !this.hasHost(host)) return undefined;
+    const isOwn = this.activePreset || [...this.routers].some((one) => one.hasHost(hostKey(host)));
+    const announced = isOwn ? undefined : this.outside?.routes?.ips?.[hostKey(host)];
+    if (typeof announced === 'string') return Promise.resolve({ address: announced, family: 4 });
     if (!this.standIns.includes(host)) this.standIns.push(host);
     const index = this.standIns.indexOf(host);
     const found = { address: `${STAND_IN_PREFIX}${index >> 8}.${index & 0xff}`, family: 4 };

@@ -21,7 +21,7 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
   // An import would give this bundle's copies of the modules.
   const require = createRequire(preload);
   const processes = require('node:child_process') as typeof import('node:child_process');
-  const inherited = process.env[ROUTES_VARIABLE];
+  const ownRun = runIn(process.env);
 
   const envFor = (
     file: unknown,
@@ -29,8 +29,8 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     isBlocking: boolean,
     args: readonly string[] = [],
   ): Env => {
-    // Other routes come from a nested `valkey-ts exec`.
-    if ((given[ROUTES_VARIABLE] ?? inherited) !== inherited) return given;
+    // Another run is a nested `valkey-ts exec`. Other routes of the same run are stale: a test runner has copied them.
+    if ((runIn(given) ?? ownRun) !== ownRun) return given;
     const routes = routesFor(isBlocking, args.join(' '));
     if (routes === null) return given;
     const env: Env = {};
@@ -83,6 +83,11 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     },
   });
   syncBuiltinESMExports();
+}
+
+/** The run directory in the routes, as JSON. */
+function runIn(env: Env): string | undefined {
+  return /"run":("(?:\\.|[^"\\])*")/.exec(env[ROUTES_VARIABLE] ?? '')?.[1];
 }
 
 export function repointVariables(env: Env, { listening, ports }: Routes): void {

@@ -5,6 +5,7 @@
 
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { setEnvironmentData } from 'node:worker_threads';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import { type Address, addressKey, DEFAULT_PORT, formatAddress, realPath } from './address.js';
 import { addressGuard, type ConnectListener, type Outside } from './address-guard.js';
@@ -29,6 +30,7 @@ import {
   rejectsUnknownAddresses,
   verdictOn,
 } from './routing.js';
+import { appendEvent } from './run-directory.js';
 import { linkSocket } from './socket-link.js';
 import { addressesIn } from './variables.js';
 import { requestServers } from './worker-servers.js';
@@ -44,6 +46,7 @@ export class Redirector implements Outside {
   private readonly failures: FailedConnections | undefined;
   private readonly gateways = new Gateways();
   private readonly messages = new Set<string>();
+  private readonly startedUnderVitest = Boolean(process.env.VITEST);
 
   /** @param preload - The path of the file that creates a Redirector. */
   constructor(preload: string) {
@@ -71,6 +74,9 @@ export class Redirector implements Outside {
       listening: routes.listening && [],
     };
     for (const address of ports) addressGuard.protect(address);
+    // Node starts the thread of module hooks without the constructor that passes the routes on.
+    process.env[ROUTES_VARIABLE] = JSON.stringify(this.routes);
+    setEnvironmentData(ROUTES_VARIABLE, process.env[ROUTES_VARIABLE]);
     // Clients such as GLIDE have only the variables. But a URL with TLS that `--listen` has left alone must keep its form.
     const withTls = keysInVariables(/^(redis|valkey)s:/i);
     repointVariables(process.env, {
@@ -91,6 +97,11 @@ export class Redirector implements Outside {
   ): void {
     const to = { host: LOOPBACK_ADDRESS, port: this.portAt(address) as number };
     const isServed = to.port !== NO_SERVER_PORT;
+    if (this.isVitestItself()) {
+      const report = () =>
+        appendEvent(this.routes?.run, { kind: 'vitest-connected', localPort: socket.localPort });
+      socket.prependOnceListener('connect', report);
+    }
     if (isServed && !('encrypted' in socket)) return dial(to);
     // The server has no certificate for the address, so a TLS socket is linked to a plain one.
     const open = () => {
@@ -115,6 +126,11 @@ export class Redirector implements Outside {
       this.tell(`cannot connect to ${formatAddress(address)}. ${adviceFor(address)}`);
     const events: EventEmitter = socket;
     events.once(errorMonitor, hint).once('connect', () => events.off(errorMonitor, hint));
+  }
+
+  /** Whether this is vitest's main process under `--isolate`: see `watchSharedUse` in hints.ts. */
+  private isVitestItself(): boolean {
+    return Boolean(this.routes?.isolation && process.env.VITEST) && !this.startedUnderVitest;
   }
 
   private rules(since?: number): RequestRules {
@@ -170,6 +186,8 @@ export class Redirector implements Outside {
     const ownWorker = preset?.isLauncher() ? undefined : workerId(process.env);
     const testWorker = preset === null ? routes?.testWorker : ownWorker;
     const rules = this.rules();
+    if (this.isVitestItself() && rules.listening.length > 0)
+      appendEvent(routes?.run, { kind: 'vitest-listens' });
     const isInherited = (route: PortRoute) => route.to === this.portAt(route);
     const replaced = ports.filter((route) => !isInherited(route)).map(addressKey);
     return {
@@ -178,6 +196,7 @@ export class Redirector implements Outside {
       allow: allowedBy(rules),
       isStrict: rejectsUnknownAddresses(rules),
       testWorker,
+      ips: replaced.length === 0 ? routes?.ips : undefined,
       isolation: routes?.isolation && isolationOf(entry, process.env),
       listening: routes?.listening?.filter((key) => !replaced.includes(key)),
     };

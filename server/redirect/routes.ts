@@ -23,6 +23,8 @@ export interface Routes {
   readonly run?: string | undefined;
   /** With `--listen`: the addresses that reach the server without redirection, by `addressKey`. */
   readonly listening?: readonly string[] | undefined;
+  /** The IP addresses that the names of a cluster's nodes resolve to, by `hostKey`: see cluster-names.ts. */
+  readonly ips?: Readonly<Record<string, string>> | undefined;
   /** With `--isolate`, until a worker has its servers: `worker` if the parent knows that this is one. */
   readonly isolation?: 'possible' | 'worker' | undefined;
   /** The version and rules on the command line of `exec`, as parameters. */

@@ -15,7 +15,8 @@ const REJECTION_BATCH = 1000;
 
 /** What a process of the command tells `exec`. An address is given by its `addressKey`. */
 export type RunEvent =
-  | { readonly kind: 'server-started' }
+  | { readonly kind: 'server-started' | 'vitest-listens' }
+  | { readonly kind: 'vitest-connected'; readonly localPort: number | undefined }
   | { readonly kind: 'warning'; readonly text: string }
   | ({ readonly kind: 'rejected' } & CountedRejection)
   | { readonly kind: 'connect-failed' | 'connect-recovered'; readonly address: string };

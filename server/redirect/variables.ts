@@ -176,6 +176,8 @@ function urlAt(address: Address, earlier: string, password = ''): string {
   const url = new URL(`${scheme}://${formatAddress(address)}`);
   url.username = before?.username ?? '';
   url.password = before?.password || (url.username ? '' : encodeURIComponent(password));
+  // Without a name, valkey-cli would log in as a user whose name is empty.
+  if (url.password && !before?.password) url.username = 'default';
   const query = [...(before?.searchParams ?? [])].filter(([name]) => !/^(ssl|tls)/i.test(name));
   for (const [name, value] of query) url.searchParams.append(name, value);
   // The path is the database, or the name of a Sentinel's primary.

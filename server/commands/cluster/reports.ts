@@ -6,7 +6,7 @@ import type { ClusterState } from '../../../cluster/state.js';
 import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
 import { ReplyWriter } from '../../../protocol/reply.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
-import { hostFor, ipFor, portFor } from '../../cluster/endpoint.js';
+import { hostFor, ipFor, otherEndpoint, portFor } from '../../cluster/endpoint.js';
 import { EMPTY_QUEUE_BYTES } from '../../cluster/link.js';
 import type { ServerCall } from '../../server.js';
 
@@ -126,7 +126,9 @@ function shardFields({ client, server }: ServerCall, state: ClusterState, node: 
   const health = node.isReplica && offset === 0 ? 'loading' : 'online';
   return {
     id: node.id,
-    ...(ports.tcp > 0 && { port: extensions.clientPort || ports.tcp }),
+    ...(ports.tcp > 0 && {
+      port: otherEndpoint(client, node)?.port || extensions.clientPort || ports.tcp,
+    }),
     ...(ports.tls > 0 && { 'tls-port': extensions.clientTlsPort || ports.tls }),
     ip: ipFor(client, node),
     endpoint: hostFor(client, node, server.context.config.values) ?? '',

@@ -84,7 +84,7 @@ async function skipTime(timeline: readonly ValkeyServer[], givenMs: number): Pro
   const clocks = new Set(timeline.map(({ clock }) => clock));
   // Requests that other clients have already sent come first.
   await loopIterations(2);
-  for (const clock of clocks) if (clock instanceof ManualClock) await clock.advance(givenMs);
+  for (const clock of clocks) if (clock instanceof ManualClock) await clock.advance(ms);
   for (const clock of clocks) if (clock instanceof SystemClock) clock.skip(ms);
   const running = timeline.filter(({ isClosed }) => !isClosed);
   for (const { clock, engine } of running)

@@ -12,6 +12,7 @@ import { addressKey } from '../../redirect/address.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import { addressesIn, invalidVariable, usualAddresses } from '../../redirect/variables.js';
 import { type ExecArguments, readArguments } from './arguments.js';
+import { withClusterNames } from './cluster-names.js';
 import { runCommand } from './command.js';
 import { environmentFor, routesOf } from './environment.js';
 import { checkAddresses, Hints } from './hints.js';
@@ -48,7 +49,7 @@ export async function exec(given: readonly string[]): Promise<void> {
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
     const running = await startAll(file, args, join(run, 'data'));
-    const routes = routesOf(running, file, args, run);
+    const routes = await withClusterNames(routesOf(running, file, args, run), running);
     const hints = new Hints(run, tell);
     const summary = new RejectionSummary();
     const watch = (server: ValkeyServer) => {
@@ -56,7 +57,7 @@ export async function exec(given: readonly string[]): Promise<void> {
       server.engine.context.rejections.observers.push((one) => summary.add({ ...one, count: 1 }));
     };
     running.flatMap(({ deployment }) => deployment.servers).forEach(watch);
-    const workerCount = args.isolates ? serveWorkers(running, routes, run, watch) : null;
+    const workerCount = args.isolates ? serveWorkers(running, routes, run, watch, tell) : null;
     void runCommand(args.command, environmentFor(running, routes, run), tell).then(async (code) => {
       // The last client may not have been accepted yet.
       await loopIterations(2);

@@ -17,6 +17,8 @@ const CHECK_INTERVAL_MS = 5000;
 const MAX_NAMED_ADDRESSES = 10;
 const PASSWORD_HINT =
   'a login was rejected. If it should work, pass --requirepass with that password, or set "config": {"requirepass": ...} or "users" in valkey-ts.config.json';
+const SHARED_HINT =
+  'a process used the shared server while workers ran, so it did not see their data. If it is the application under test, start it from each test file instead of globalSetup, or remove --isolate';
 
 /**
  * @param served - All addresses that Node processes are redirected from.
@@ -105,6 +107,42 @@ export class Hints {
       `a client kept failing to connect to ${listOf(fresh)}. If it expects Valkey or Redis, serve that in valkey-ts.config.json: {"servers": [{"addresses": [${JSON.stringify(fresh[0])}]}]}`,
     );
   }
+}
+
+/**
+ * Prints a hint, once, if a client sends a request to a shared server while workers run. vitest runs its global teardown
+ * before they have ended, so its own clients count only if it also listens, as an application does.
+ *
+ * @returns A function to call regularly, and whenever the number of workers changes.
+ */
+export function watchSharedUse(
+  servers: readonly ValkeyServer[],
+  run: string,
+  tell: Tell,
+): (workers: number) => void {
+  const earlier = new WeakMap<Client, number>();
+  let running = 0;
+  let hasTold = false;
+  const check = (client: Client) => {
+    const { stats, transport } = client;
+    const isActive = stats.commandsProcessed > (earlier.get(client) ?? 0);
+    earlier.set(client, stats.commandsProcessed);
+    if (hasTold || running === 0 || !isActive || !isOfCommand(client) || transport?.isWebSocket)
+      return;
+    const events = readEvents(run);
+    const isOfVitest = events.some(
+      (event) =>
+        event.kind === 'vitest-connected' &&
+        transport?.remoteAddress.endsWith(`:${event.localPort}`),
+    );
+    hasTold = !isOfVitest || events.some(({ kind }) => kind === 'vitest-listens');
+    if (hasTold) tell(SHARED_HINT);
+  };
+  for (const { engine } of servers) engine.clients.whenGone(check);
+  return (workers) => {
+    for (const { engine } of servers) for (const client of engine.clients.values()) check(client);
+    running = workers;
+  };
 }
 
 /** Replicas and Sentinels are clients too. */

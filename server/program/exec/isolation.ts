@@ -19,6 +19,7 @@ import {
   takeRequests,
   WORKER_POLL_MS,
 } from '../../redirect/worker-servers.js';
+import { watchSharedUse } from './hints.js';
 import { onTimeline, type RunningServer, showTrueSettings } from './servers.js';
 import type { ExecSetup } from './setup.js';
 import { socketPaths } from './sockets.js';
@@ -51,22 +52,30 @@ export function serveWorkers(
   routes: Routes,
   run: string,
   watch: (server: ValkeyServer) => void,
+  tell: (text: string) => void,
 ): () => number {
   let workers = 0;
+  let running = 0;
   let garbageBytes = 0;
+  const checkShared = watchSharedUse(
+    shared.flatMap(({ deployment }) => deployment.servers),
+    run,
+    tell,
+  );
   const serve = async (port: number) => {
     workers++;
-    const lifeline = connect(port, LOOPBACK_ADDRESS)
-      .on('error', () => {})
-      .resume();
-    const ended = new Promise((resolve) => lifeline.once('close', resolve));
+    const lifeline = connect(port, LOOPBACK_ADDRESS).resume();
+    // `close` could come after the requests of a teardown.
+    const ended = new Promise((resolve) => lifeline.on('end', resolve).on('error', resolve));
     const dir = mkdtempSync(join(run, 'data-'));
     const copies: ValkeyServer[] = [];
     try {
       for (const [i, one] of shared.entries()) await startCopy(one, join(dir, `${i}`), copies);
       copies.forEach(watch);
       answerWorker(run, port, routesTo(copies, shared, routes));
+      checkShared(++running);
       await ended;
+      checkShared(--running);
     } catch (error) {
       answerWorker(run, port, { error: (error as Error).message });
     }
@@ -83,7 +92,10 @@ export function serveWorkers(
   acceptRequests(run);
   new SystemClock({ keepsAlive: false }).every(
     () => WORKER_POLL_MS,
-    () => takeRequests(run).forEach(serve),
+    () => {
+      checkShared(running);
+      takeRequests(run).forEach(serve);
+    },
   );
   return () => workers;
 }

@@ -209,6 +209,63 @@ t.test('with --listen, only workers are redirected from the real sockets', async
   }
 });
 
+t.test('a jump of exactly the TTL expires a key with either clock', async (t) => {
+  for (const clock of ['system', 'manual']) {
+    const { send } = (await serve(t, [], { [FILE]: { servers: [{ clock }] } })).connect();
+    const requests = ['SET k v EX 60', 'CLOCK ADVANCE 60000', 'DBSIZE'];
+    t.strictSame(await Promise.all(requests.map(send)), ['OK', 'OK', 0], clock);
+  }
+});
+
+t.test("a worker's children and loader use its server, also with copied variables", async (t) => {
+  const { run } = project(t, {
+    'main.cjs': `require('child_process').fork('worker.mjs', [JSON.stringify(process.env)], {
+      env: { ...process.env, JEST_WORKER_ID: '1' } });`,
+    'hooks.mjs': `await (await import('./ask.cjs')).ask(6379, 'INCR', 'n');`,
+    'worker.mjs': `import { execSync } from 'node:child_process';
+      import { register } from 'node:module';
+      import { ask } from './ask.cjs';
+      register('./hooks.mjs', import.meta.url);
+      Object.assign(process.env, JSON.parse(process.argv[2]));
+      const child = (command) => JSON.parse(execSync(command + ' "$REDIS_PORT INCR n"'));
+      console.log([await ask(6379, 'INCR', 'n'), child('node requests.cjs'), child('python3 raw_requests.py')].join());`,
+  });
+  const result = await run(exec('--isolate', 'node', 'main.cjs'));
+  t.strictSame(result, { code: 0, stdout: ':2,:3,:4\n', stderr: '' });
+});
+
+t.test('using the shared server while a worker runs gets one hint', async (t) => {
+  const { run } = project(t, {
+    'main.cjs': `const { once } = require('events');
+      const use = (when) => process.argv.includes(when) && require('./ask.cjs').ask(6379, 'PING');
+      (async () => {
+        await use('before');
+        if (process.argv.includes('vitest')) process.env.VITEST = 'true';
+        if (process.argv.includes('listens')) await once(require('net').createServer().unref().listen(0, '127.0.0.1'), 'listening');
+        const env = { ...process.env, JEST_WORKER_ID: '1' };
+        const worker = require('child_process').spawn('node', ['-p', 'process.stdin.resume(), 1'], { env });
+        await once(worker.stdout, 'data');
+        await use('during');
+        await use('during');
+        await once(worker.stdin.end() && worker, 'exit');
+        await use('after');
+      })();`,
+  });
+  const hint = /^valkey-ts: a process used the shared server while workers ran.*\n$/;
+  const cases = {
+    'before after': /^$/,
+    during: hint,
+    'during vitest': /^$/,
+    'during vitest listens': hint,
+  };
+  for (const [words, stderr] of Object.entries(cases))
+    t.matchStrict(
+      await run(exec('--isolate', 'node', 'main.cjs', ...words.split(' '))),
+      { code: 0, stderr },
+      words,
+    );
+});
+
 t.test('--isolate says when it cannot work', async (t) => {
   const { run } = project(t);
   for (const option of [

@@ -192,3 +192,33 @@ for (const [title, renames] of Object.entries(RENAMES)) {
     t.match((await send(1, renames[0][0]))[0], /^-ERR unknown command/);
   });
 }
+
+t.test(
+  'a cluster announces what its names resolve to, but only to clients that use them',
+  async (t) => {
+    const port = await freePort();
+    const layouts = [
+      [
+        { listen: true },
+        [`localhost:${port}`, 'a:6379', 'b:6379', 'c:6379', 'x:6379', 'y:6379'],
+        ['y:6379', 'c:6379'],
+      ],
+      [{}, ['all:7000', 'all:7001'], ['all:7001']],
+    ];
+    for (const [keys, addresses, seeds] of layouts) {
+      const { run } = project(t, {
+        'valkey-ts.config.json': { ...keys, servers: [{ addresses, shards: 3 }] },
+      });
+      const { stdout } = await run(exec('node', 'cluster-names.mjs', ...seeds), {
+        REDIS_URL: seeds[0],
+      });
+      t.strictSame(JSON.parse(stdout), {
+        keepsSeeds: true,
+        states: Array(10).fill('ok'),
+        values: ['a', 'b', 'c'],
+        migrated: 'OK',
+        forOthers: '127.0.0.1',
+      });
+    }
+  },
+);

@@ -125,7 +125,7 @@ t.test('the settings of the standalone server apply, or are reported', async (t)
     say(env.REDIS_URL, await redis.config('GET', 'maxmemory', 'json.max-path-limit'), await redis.acl('USERS'));
     say((await redis.module('LIST')).flat().includes('function'), await redis.flushall().catch(() => 'renamed'), await ask(6379, 'GET', 'k'));
     redis.disconnect();`);
-  const first = `redis://:p%40ss@127.0.0.1:${port} json.max-path-limit,7,maxmemory,10485760 app,default`;
+  const first = `redis://default:p%40ss@127.0.0.1:${port} json.max-path-limit,7,maxmemory,10485760 app,default`;
   t.strictSame(
     await run(exec(...options.split(' '), ...settings)),
     outputOf(`${first}\ntrue renamed -NOAUTH Authentication required.`),
@@ -173,6 +173,8 @@ t.test('the variables lead to the server, with their login and database', async 
       env,
     );
     t.equal(stdout, 'app\n');
+    const locked = ['--requirepass', 'p@ss', '--', 'sh', '-c', '"$0" -u "$REDIS_URL" ping', cli];
+    t.equal((await run(exec(...locked))).stdout, 'PONG\n');
   });
 });
 

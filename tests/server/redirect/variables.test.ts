@@ -55,9 +55,9 @@ t.test('a variable that names another of the servers keeps that one', async (t) 
     'p w',
   );
   t.matchStrict(env, {
-    REDIS_URL: 'redis://:p%20w@127.0.0.1:5/1',
+    REDIS_URL: 'redis://default:p%20w@127.0.0.1:5/1',
     REDIS_PORT: '5',
-    VALKEY_URL: 'redis://:p%20w@127.0.0.1:6/2',
+    VALKEY_URL: 'redis://default:p%20w@127.0.0.1:6/2',
     VALKEY_PORT: '6',
   });
 });
