@@ -344,6 +344,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'server/in-process/connection/claimed-addresses.ts',
     'server/in-process/connection/test-file.ts',
     'server/in-process/web-ports.ts',
+    'server/program/init/files.ts',
     'server/redirect/address-guard.ts',
     'server/testing/described-servers.ts',
     'server/testing/loading/engine.ts',

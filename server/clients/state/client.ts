@@ -59,6 +59,9 @@ export class Client {
   isSlotTarget = false;
   /** Whether it is this server's primary, or the source of a slot import. Valkey: mustObeyClient. */
   mustObey = false;
+  /** Under `valkey-ts exec`: the addresses that it is told for the nodes of a cluster, by their ports. @internal */
+  nodeAddresses: ReadonlyMap<number, { readonly host: string; readonly port: number }> | null =
+    null;
   /** Subscribed channels and patterns; null without any. */
   subscriptions: Subscriptions | null = null;
   /** CLIENT TRACKING; null when it is off. */

@@ -6,7 +6,7 @@ import type { ClusterState } from '../../../cluster/state.js';
 import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
 import { ReplyWriter } from '../../../protocol/reply.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
-import { hostFor, ipFor, otherEndpoint, portFor } from '../../cluster/endpoint.js';
+import { hostFor, ipFor, portFor } from '../../cluster/endpoint.js';
 import { EMPTY_QUEUE_BYTES } from '../../cluster/link.js';
 import type { ServerCall } from '../../server.js';
 
@@ -127,7 +127,7 @@ function shardFields({ client, server }: ServerCall, state: ClusterState, node: 
   return {
     id: node.id,
     ...(ports.tcp > 0 && {
-      port: otherEndpoint(client, node)?.port || extensions.clientPort || ports.tcp,
+      port: client.nodeAddresses?.get(ports.tcp)?.port || extensions.clientPort || ports.tcp,
     }),
     ...(ports.tls > 0 && { 'tls-port': extensions.clientTlsPort || ports.tls }),
     ip: ipFor(client, node),

@@ -8,7 +8,8 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
-import { announceAt } from '../../cluster/endpoint.js';
+import type { ValkeyServer } from '../../index.js';
+import type { SocketTransport } from '../../network/socket-transport.js';
 import {
   type Address,
   DEFAULT_PORT,
@@ -40,17 +41,8 @@ export async function withClusterNames(
       const host = ips.get(hostKey(own[0]?.host ?? '')) ?? newIp();
       const address = { host, port: own[0]?.port ?? DEFAULT_PORT };
       for (const name of own.map((one) => hostKey(one.host))) ips.set(name, ips.get(name) ?? host);
-      const { context, listener } = node.engine;
-      const server = context.network.listen(
-        { host: LOOPBACK_ADDRESS, port: 0 },
-        listener.backlog,
-        (socket) => listener.connections.accept(socket, ''),
-      );
-      if (!server.listening) await once(server, 'listening');
-      void node.stopped.then(() => server.close());
-      const { port: to } = server.address() as AddressInfo;
+      const to = await openPort(node, announced);
       announced.set(node.port, address);
-      announceAt(`${LOOPBACK_ADDRESS}:${to}`, announced);
       // A client may pass the address on to another node, as in MIGRATE.
       node.listenAt(formatAddress(address));
       // A TLS socket is linked to a plain one, which connects to the port itself.
@@ -69,4 +61,22 @@ export async function withClusterNames(
         ports: distinct([...routes.ports, ...ports, ...others]),
         ips: Object.fromEntries(ips),
       };
+}
+
+/** @param announced - What the clients of the new port are told, by the port of each node. */
+async function openPort(
+  { engine, stopped }: ValkeyServer,
+  announced: ReadonlyMap<number, Address>,
+): Promise<number> {
+  const { clients, context, listener } = engine;
+  const address = { host: LOOPBACK_ADDRESS, port: 0 };
+  const server = context.network.listen(address, listener.backlog, (socket) => {
+    listener.connections.accept(socket, '');
+    for (const client of clients.values())
+      if ((client.transport as SocketTransport | null)?.socket === socket)
+        client.nodeAddresses = announced;
+  });
+  if (!server.listening) await once(server, 'listening');
+  void stopped.then(() => server.close());
+  return (server.address() as AddressInfo).port;
 }
