@@ -17,7 +17,6 @@ import { sentinelCommands } from './commands/sentinel/table.js';
 import { type StartedCluster, startNodes } from './in-process/cluster/start.js';
 import type { ValkeyCluster } from './in-process/cluster/valkey-cluster.js';
 import { guardAddresses, releaseAddress } from './in-process/connection/claimed-addresses.js';
-import { LocalNetwork } from './in-process/network/local-network.js';
 import {
   CLUSTER_OPTIONS,
   type ClusterOptions,
@@ -26,11 +25,11 @@ import {
   type SentinelOptions,
   type ServerOptions,
 } from './in-process/options.js';
-import { clockOf, planOf, withRest } from './in-process/plan.js';
+import { planOf } from './in-process/plan.js';
 import { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';
-import { ValkeyServer } from './in-process/valkey-server.js';
+import { clockOf, type StartedServer, startPlanned } from './in-process/start.js';
+import type { ValkeyServer } from './in-process/valkey-server.js';
 import { readAddress } from './redirect/address.js';
-import type { StartupPlan } from './startup/plan.js';
 
 export type { Clock, Timer } from '../datatypes/clock.js';
 export { ManualClock } from '../datatypes/clock.js';
@@ -107,6 +106,7 @@ export {
   series,
 } from './in-process/series-value.js';
 export type { Snapshot } from './in-process/snapshot.js';
+export type { StartedServer } from './in-process/start.js';
 export type { OpenConsole } from './in-process/test-console.js';
 export { ValkeyServer } from './in-process/valkey-server.js';
 export type { RestAccess } from './in-process/web-ports.js';
@@ -134,12 +134,6 @@ export async function createServer(options: ServerOptions = {}): Promise<ValkeyS
   return server;
 }
 
-export interface StartedServer {
-  readonly server: ValkeyServer;
-  /** Resolves when the data files are loaded. If startup fails, it rejects and the server is closed. */
-  readonly ready: Promise<void>;
-}
-
 /** Like `createServer`, but returns the server before it is ready. */
 export function startServer(options?: ServerOptions): StartedServer;
 /** @param commands - The commands that it has. @internal */
@@ -148,15 +142,6 @@ export function startServer(options: ServerOptions = {}, commands = COMMANDS): S
   guardAddresses(options);
   checkOptions('start server', options, SERVER_OPTIONS);
   return startPlanned(planOf(options, commands), options);
-}
-
-/** Like `startServer`. The plan replaces the options `config`, `emulate`, `modules` and `users`. @internal */
-export function startPlanned(plan: StartupPlan, options: ServerOptions): StartedServer {
-  const { replicaOf } = options;
-  const clock = clockOf(options.clock ?? replicaOf?.clock);
-  const network = replicaOf?.network ?? options.network ?? new LocalNetwork(clock);
-  const server = new ValkeyServer({ ...options, clock, network, ...withRest(plan, options) });
-  return { server, ready: server.begin() };
 }
 
 /**

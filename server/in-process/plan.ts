@@ -1,8 +1,6 @@
 /** Parses the options of an in-process server into its plan. Nothing else reads `config`, `emulate`, `modules` or `users`. */
-import { type Clock, ManualClock, SystemClock } from '../../datatypes/clock.js';
 import type { Command } from '../../datatypes/command/command.js';
 import { SystemRandom } from '../../datatypes/random.js';
-import { TimersClock } from '../../datatypes/timers-clock.js';
 import { check, checkOptions, type Requirement } from '../../protocol/checks.js';
 import { withOwnErrors } from '../../protocol/own-error.js';
 import { Config, type Settings } from '../config/config.js';
@@ -105,12 +103,4 @@ export function withRest(
     ),
     rest: { port, token, takesAnyToken: given.token === undefined && others === '' },
   };
-}
-
-/** @internal */
-export function clockOf(clock: ServerOptions['clock'] = 'system'): Clock {
-  if (clock === 'manual') return new ManualClock();
-  if (clock === 'timers') return new TimersClock();
-  // Only the server's sockets should keep the process alive, not its timers.
-  return clock === 'system' ? new SystemClock({ keepsAlive: false }) : clock;
 }

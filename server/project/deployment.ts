@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { COMMANDS } from '../commands/index.js';
 import { startNodes } from '../in-process/cluster/start.js';
-import { clockOf, planOf, planWith } from '../in-process/plan.js';
+import { planOf, planWith } from '../in-process/plan.js';
+import { clockOf, startPlanned } from '../in-process/start.js';
 import {
   type ClusterOptions,
   createSentinel,
-  startPlanned,
   type ValkeySentinel,
   type ValkeyServer,
 } from '../index.js';

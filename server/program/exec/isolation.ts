@@ -9,8 +9,9 @@ import { collectGarbage } from '../../../datatypes/heap.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { Checkpoint } from '../../in-process/checkpoint.js';
 import { planWith } from '../../in-process/plan.js';
+import { startPlanned } from '../../in-process/start.js';
 import { waitUntil } from '../../in-process/wait.js';
-import { startPlanned, type ValkeyServer } from '../../index.js';
+import type { ValkeyServer } from '../../index.js';
 import { distinct } from '../../redirect/address.js';
 import type { PortRoute, Routes } from '../../redirect/routes.js';
 import {
