@@ -140,6 +140,18 @@ t.test('looking at data is no access, and copies keep idle times', async (t) => 
   t.strictSame(Object.keys(server.dump()), names, 'the earlier date revives nothing');
 });
 
+t.test('a snapshot omits the keys of slots that are being imported', async (t) => {
+  const cluster = await startCluster(t, { shards: 1, data: { a: '1', b: '2', c: '3' } });
+  const [node] = cluster.nodes;
+  const { hiddenSlots } = node.engine.context.keyspace;
+  const hidden = [0, await node.call('CLUSTER', 'KEYSLOT', 'b'), 16_383];
+  hiddenSlots.hide(hidden);
+  const snapshot = node.snapshot();
+  hiddenSlots.reveal(hidden);
+  node.restore(snapshot);
+  t.strictSame([snapshot.size, node.dump()], [2, { a: '1', c: '3' }]);
+});
+
 t.test('the RDB file never has a part of a restore', async (t) => {
   const dir = temporaryFolder(t);
   const { call, server } = await startServer(t, {
