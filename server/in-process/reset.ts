@@ -59,7 +59,8 @@ export function reset(
   server.accounts.replaceAll({ roles, users: users.map((user) => user.copy()) });
   for (const { state } of server.modules.loaded) state.peer?.reset();
   // A replica of a cluster keeps its role: its primary sends it the flush.
-  if (!isReplica && checkpoint === undefined) flush(server);
+  // A checkpoint replaces the data itself, unless its settings have just made this server a replica.
+  if (!isReplica && (checkpoint === undefined || server.context.isReplica)) flush(server);
   for (const [name, ...request] of CLEARING_COMMANDS) {
     if (internalClient.hasCommand(name)) internalClient.run(...request);
   }
