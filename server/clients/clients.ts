@@ -5,7 +5,7 @@ import { type ClientUsage, describeClient, identifyClient } from './description.
 import { ReplyBuffers, type WaitingOutput, withStream } from './reply-buffers.js';
 import { ResumeQueue } from './resume-queue.js';
 import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
-import { excludedBytesOf, memoryOf } from './state/memory.js';
+import { excludedBytesOf, isServerLink, memoryOf } from './state/memory.js';
 import type { Transport } from './state/transport.js';
 
 /** After so many connections, the table of clients is copied. The REST API has one for each request. */
@@ -27,6 +27,8 @@ export class Clients {
   readonly toResume: ResumeQueue;
   /** Memory of all clients as last noted, in bytes. */
   notedBytes = 0;
+  /** The part of that which counts against `maxmemory-clients`. @internal */
+  limitedBytes = 0;
   /** The part of `notedBytes` that is not `used_memory`: see `excludedBytesOf`. */
   excludedBytes = 0;
   /** Whether the server was closed: nobody can connect any more. */
@@ -125,6 +127,8 @@ export class Clients {
     client.output.discard();
     this.notedBytes -= client.stats.notedBytes;
     client.stats.notedBytes = 0;
+    this.limitedBytes -= client.stats.limitedBytes;
+    client.stats.limitedBytes = 0;
     this.excludedBytes -= client.stats.excludedBytes;
     client.stats.excludedBytes = 0;
     this.byId.delete(client.id);
@@ -143,6 +147,9 @@ export class Clients {
     const bytes = memoryOf(client);
     this.notedBytes += bytes - client.stats.notedBytes;
     client.stats.notedBytes = bytes;
+    const limitedBytes = isServerLink(client) ? 0 : bytes;
+    this.limitedBytes += limitedBytes - client.stats.limitedBytes;
+    client.stats.limitedBytes = limitedBytes;
     const excludedBytes = excludedBytesOf(client);
     this.excludedBytes += excludedBytes - client.stats.excludedBytes;
     client.stats.excludedBytes = excludedBytes;
@@ -190,7 +197,7 @@ export class Clients {
   private bulkLimitChanged(): undefined {
     const maxBulkBytes = this.context.config.values.protoMaxBulkLen;
     for (const client of this.byId.values()) {
-      if (!client.isPrimary) client.limits.maxBulkBytes = maxBulkBytes;
+      if (!client.mustObey) client.limits.maxBulkBytes = maxBulkBytes;
     }
   }
 

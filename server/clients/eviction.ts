@@ -10,7 +10,7 @@
 import type { ServerContext } from '../context/context.js';
 import type { Clients } from './clients.js';
 import type { Client } from './state/client.js';
-import { freedHeapBytesOf } from './state/memory.js';
+import { freedHeapBytesOf, isServerLink } from './state/memory.js';
 
 /** A lower limit would keep all clients out. */
 const MIN_LIMIT_BYTES = 128 * 1024;
@@ -44,7 +44,7 @@ export class ClientEviction {
   /** Closes clients when their noted memory exceeds the limit. */
   check(): void {
     if (!this.isOn) return;
-    const isExceeded = !this.hasNoEvictable && this.clients.notedBytes >= this.limitBytes;
+    const isExceeded = !this.hasNoEvictable && this.clients.limitedBytes >= this.limitBytes;
     if (this.mustCount || isExceeded) this.evict();
   }
 
@@ -60,10 +60,11 @@ export class ClientEviction {
     const { log } = this.context;
     this.hasNoEvictable = false;
     this.mustCount = false;
-    if (clients.countMemory() < limitBytes) return;
+    clients.countMemory();
+    if (clients.limitedBytes < limitBytes) return;
     for (const client of this.largestFirst()) {
       this.close(client);
-      if (clients.notedBytes < limitBytes) return;
+      if (clients.limitedBytes < limitBytes) return;
     }
     this.hasNoEvictable = true;
     log.warning('Over client maxmemory after evicting all evictable clients');
@@ -107,8 +108,7 @@ export class ClientEviction {
   }
 }
 
-/** Replicas, primaries, clients inside the process and those with CLIENT NO-EVICT stay. */
-function isEvictable({ kind, options, transport }: Client): boolean {
-  if (options.noEvict || !transport?.isSocket) return false;
-  return kind === 'normal' || kind === 'pubsub';
+/** Other servers, clients inside the process and those with CLIENT NO-EVICT stay. */
+function isEvictable(client: Client): boolean {
+  return !isServerLink(client) && !client.options.noEvict && client.transport?.isSocket === true;
 }

@@ -83,6 +83,10 @@ export class Input {
       // Requests left for the next turn stay where they are: no more input is read before it.
       input.dropParsed();
     }
+    // A request that was copied to a transaction or a wait must not also count by the buffer that it has left.
+    if (client.transaction?.isOpen || client.waiting !== null) {
+      if (input.releaseSpare()) this.prefetcher.forget();
+    }
   }
 
   private count(client: Client, bytes: number): void {

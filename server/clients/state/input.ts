@@ -54,8 +54,9 @@ export class ClientInput {
     return this.end === 0 ? 0 : this.end - this.parser.requestStart;
   }
 
+  /** The arguments of `partial` are in the buffer. Their RESP headers are about what Valkey charges for its pointers. */
   get memoryBytes(): number {
-    return this.bytes.length + (this.partial?.memoryBytes ?? 0);
+    return this.bytes.length;
   }
 
   /** While much of a long argument is missing, the memory after `end` that it can be read into. Otherwise null. */
@@ -130,6 +131,15 @@ export class ClientInput {
     if (length !== bytes.length) this.resize(length);
   }
 
+  /** Frees a large unused capacity immediately, and returns whether there was one. @internal */
+  releaseSpare(): boolean {
+    if (this.unservedBytes + MAX_UNPOOLED_BYTES < this.end / 2) this.dropParsed();
+    const needed = Math.max(this.end, this.parser.midRequest ? this.announcedBytes : 0, MIN_BYTES);
+    if (this.bytes.length <= needed + MAX_UNPOOLED_BYTES) return false;
+    this.resize(needed);
+    return true;
+  }
+
   private setEnd(end: number): void {
     this.end = end;
     if (end > this.peakBytes) this.peakBytes = end;
@@ -147,7 +157,11 @@ export class ClientInput {
       // Growing within the page is free, so the client is not charged for much more than it has sent.
       const used = Math.min(length, bytes + MAX_UNPOOLED_BYTES, page.byteLength);
       this.bytes = withView(Buffer.from(page, 0, used));
-    } else this.resize(length, Math.min(wantedBytes + MAX_UNPOOLED_BYTES, length * MAX_HEADROOM));
+    } else {
+      const expected = Math.min(wantedBytes + MAX_UNPOOLED_BYTES, length * MAX_HEADROOM);
+      const used = Math.min(length, Math.max(bytes + MAX_UNPOOLED_BYTES, announcedBytes));
+      this.resize(used, Math.max(length, expected));
+    }
   }
 
   /** @param expectedBytes - The size to which the buffer will probably grow. */

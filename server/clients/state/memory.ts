@@ -24,6 +24,11 @@ export function memoryOf(client: Client): number {
   );
 }
 
+/** Whether it is a link of replication or of a slot migration, to which `maxmemory-clients` does not apply. */
+export function isServerLink({ isReplica, isSlotTarget, mustObey }: Client): boolean {
+  return isReplica || isSlotTarget || mustObey;
+}
+
 /**
  * The part of `memoryOf` that is not `used_memory`. Stored values that replies refer to are already counted in the
  * arena. A replica's output is mostly a snapshot, to which every eviction adds.

@@ -12,6 +12,8 @@ export class ClientStats {
   writtenOffset = 0;
   /** The client's memory as last added to `Clients.notedBytes`. */
   notedBytes = 0;
+  /** The part of that which counts against `maxmemory-clients`. @internal */
+  limitedBytes = 0;
   /** The same for `Clients.excludedBytes`. */
   excludedBytes = 0;
 

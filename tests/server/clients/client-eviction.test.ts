@@ -1,6 +1,8 @@
 import t from 'tap';
 import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
+import { slowTest } from '../../helpers/slow.js';
+import { untilReply } from '../../helpers/until.js';
 import { CONNECTION_LOST, connect, type WireConnection } from '../../helpers/wire.js';
 
 type Tap = Parameters<typeof startServer>[0];
@@ -41,6 +43,34 @@ t.test('a request just above the limit does not run, however fast it arrives', a
   await t.rejects(client.send(['SET', 'k', 'v'.repeat(1_500_000)]), CONNECTION_LOST);
   t.equal(evicted(), 1);
   t.equal(await call('EXISTS', 'k'), 0);
+});
+
+for (const size of [10, 1000, 100_000, 3_000_000]) {
+  slowTest(`a request with arguments of ${size} bytes counts once`, async (t) => {
+    const { named, evicted } = await startWatched(t, '3500000');
+    const client = await named('client');
+    const requestOf = (bytes: number) => [
+      'EXISTS',
+      ...Array(Math.ceil(bytes / (size + 7))).fill('k'.repeat(size)),
+    ];
+    t.equal(`${await client.send(requestOf(3_000_000))}`, ':0\r\n');
+    await t.rejects(client.send(requestOf(4_000_000)), CONNECTION_LOST);
+    t.equal(evicted(), 1);
+  });
+}
+
+t.test('a request that is queued or blocked counts once', async (t) => {
+  const { call, named, evicted } = await startWatched(t, '1mb');
+  const client = await named('client');
+  const key = 'k'.repeat(800_000);
+  await client.send(['MULTI']);
+  await client.send(['EXISTS', key]);
+  t.equal(`${await client.send(['EXEC'])}`, '*1\r\n:0\r\n');
+  const popped = client.send(['BLPOP', key, '0']);
+  await untilReply(() => call('INFO'), /blocked_clients:1|evicted_clients:1/);
+  await call('RPUSH', key, 'element');
+  t.ok(`${await popped}`.endsWith('element\r\n'));
+  t.equal(evicted(), 0);
 });
 
 t.test('replies that a client does not read count towards its memory', async (t) => {
