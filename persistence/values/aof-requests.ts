@@ -4,6 +4,8 @@ import type { RdbWriter } from '../rdb/writer.js';
 
 /** Elements of a collection per request. */
 const ELEMENTS_AT_ONCE = 64;
+/** A request must stay below 2 GiB, so an element of this size does not begin a batch. */
+const LARGE_ELEMENT_BYTES = 1024 * 1024;
 const STAR = 0x2a;
 const DOLLAR = 0x24;
 const LINE_END = '\r\n';
@@ -89,10 +91,10 @@ export class Batch {
     this.wordsPerElement = wordsPerElement;
   }
 
-  /** To be called before the words of each element. */
-  next(): void {
+  /** To be called before the words of each element, with its size. */
+  next(bytes: number): void {
     if (this.open === 0) {
-      this.open = Math.min(this.left, ELEMENTS_AT_ONCE);
+      this.open = bytes >= LARGE_ELEMENT_BYTES ? 1 : Math.min(this.left, ELEMENTS_AT_ONCE);
       this.writer.begin(2 + this.open * this.wordsPerElement);
       this.writer.word(this.command);
       this.writer.word(this.key);

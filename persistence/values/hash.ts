@@ -348,7 +348,7 @@ function rewriteField(table: FieldTable, field: Ref, key: Uint8Array, out: AofRe
 function pairRequests(key: Uint8Array, out: AofRequests, size: number): PairVisitor {
   const batch = new Batch(out, 'HMSET', key, size, 2);
   return (field, value) => {
-    batch.next();
+    batch.next(field.end - field.start + value.end - value.start);
     out.wordOf(field.bytes, field.start, field.end);
     out.wordOf(value.bytes, value.start, value.end);
   };

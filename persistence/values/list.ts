@@ -276,7 +276,7 @@ const AOF_WRITER: ValueRewriter = {
     const cursor = lists.open(ref);
     for (let at = cursor.moveTo(0); at; at = cursor.next()) {
       cursor.read();
-      batch.next();
+      batch.next(cursor.end - cursor.start);
       out.wordOf(cursor.source, cursor.start, cursor.end);
     }
     cursor.close();
@@ -297,7 +297,7 @@ const AOF_WRITER: ValueRewriter = {
           const end = out.out.size + PART_BYTES;
           for (; more && from < stop && out.out.size < end; from++, more = cursor.next()) {
             cursor.read();
-            batch.next();
+            batch.next(cursor.end - cursor.start);
             out.wordOf(cursor.source, cursor.start, cursor.end);
           }
           cursor.close();

@@ -132,7 +132,7 @@ const AOF_WRITER: ValueRewriter = {
 function memberWriter(key: Uint8Array, out: AofRequests, size: number) {
   const batch = new Batch(out, 'SADD', key, size, 1);
   return (bytes: Uint8Array, start: number, end: number): void => {
-    batch.next();
+    batch.next(end - start);
     out.wordOf(bytes, start, end);
   };
 }

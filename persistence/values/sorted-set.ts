@@ -246,7 +246,7 @@ function createWithNegativeZero(
 function memberWriter(key: Uint8Array, out: AofRequests, size: number) {
   const batch = new Batch(out, 'ZADD', key, size, 2);
   return (bytes: Uint8Array, start: number, end: number, score: number): void => {
-    batch.next();
+    batch.next(end - start);
     out.word(formatShortest(score));
     out.wordOf(bytes, start, end);
   };

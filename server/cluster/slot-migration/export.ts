@@ -38,6 +38,8 @@ const PAUSE_FACTOR = 2;
 const NEAR_TICKS = 10;
 /** This long before the pause ends, a PONG is broadcast to learn who owns the slots. ms. */
 const OWNER_PROBE_MS = 1000;
+/** The minimum time for the target to apply the part of the snapshot that is in the network's buffers. */
+const MIN_APPLY_SECONDS = 60;
 
 export interface ExportParts {
   readonly clients: Pick<Clients, 'connect' | 'forget'>;
@@ -82,6 +84,8 @@ export class SlotExport implements SnapshotJob {
   private sentBefore = 0;
   /** Whether the PONG of `awaitNewOwner` was broadcast. */
   private hasProbed = false;
+  /** The seconds since the end of the snapshot was sent, without a reaction of the target. */
+  private unconfirmedSeconds = 0;
 
   constructor(context: ServerContext, parts: ExportParts, job: SlotJob) {
     this.context = context;
@@ -149,13 +153,19 @@ export class SlotExport implements SnapshotJob {
     const isSecure = config.values.tlsReplication;
     const port = isSecure ? target.ports.tls : target.ports.tcp;
     context.log.notice(`Connecting slot migration ${job} (ip: ${target.ip}, port ${port})`);
-    const socket = network.connect({ host: target.ip, port }, isSecure, () =>
-      context.background.run(() => this.opened(socket)),
-    );
-    this.socket = socket;
-    socket.on('error', (error) => {
+    const failed = (error: unknown): void => {
       if (this.link === null) this.fail(unreachable(systemErrorText(error)));
-    });
+      else context.log.warning(`Slot migration ${job}: ${systemErrorText(error)}`);
+    };
+    try {
+      const socket = network.connect({ host: target.ip, port }, isSecure, () =>
+        context.background.run(() => this.opened(socket)),
+      );
+      this.socket = socket.on('error', failed);
+    } catch (error) {
+      // TLS may have no usable certificate.
+      failed(error);
+    }
   }
 
   private opened(socket: net.Socket): void {
@@ -347,11 +357,19 @@ export class SlotExport implements SnapshotJob {
     }
     this.enforceOutputLimit();
     if (job.state === 'waiting-to-snapshot') this.beginSnapshot();
+    else if (job.state === 'replicating' && isSecond) this.awaitConfirmation();
     else if (job.state === 'waiting-to-pause') this.pauseIfNearlyDone();
     else if (job.state === 'failover-paused' && this.isPauseOver) {
       return this.fail('Timed out before streaming completed');
     } else if (job.state === 'failover-granted') this.awaitNewOwner();
     if (isSecond && SENDS_ACK.has(job.state)) this.link?.send('CLUSTER', 'SYNCSLOTS', 'ACK');
+  }
+
+  /** A target that no longer understands the stream still sends its ACKs, so they prove no progress. */
+  private awaitConfirmation(): void {
+    const limit = Math.max(this.context.config.values.replTimeout, MIN_APPLY_SECONDS);
+    if (this.link?.unsentSnapshotBytes === 0 && ++this.unconfirmedSeconds > limit)
+      this.fail('Timed out waiting for the target to confirm the snapshot');
   }
 
   /** The target may already own the slots: writes stay paused until this node learns of it, or the pause ends. */

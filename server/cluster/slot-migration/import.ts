@@ -61,6 +61,7 @@ export class SlotImport implements SlotSource {
     if (client === null) return;
     client.slotSource = this;
     client.mustObey = true;
+    client.limits.maxBulkBytes = Number.MAX_SAFE_INTEGER;
     // The reply to ESTABLISH is still sent: this takes effect after it.
     client.options.replyMode = ReplyMode.off;
   }
@@ -77,6 +78,14 @@ export class SlotImport implements SlotSource {
 
   endTurn(): void {
     this.parts.expiryPolicy.obey(false);
+    // This client gets no replies, so it would stay connected while its requests are ignored.
+    if (this.client?.closing) this.context.background.later(0, () => this.linkFailed());
+  }
+
+  private linkFailed(): void {
+    if (this.client === null) return;
+    const reason = this.client.input.parser.error?.message ?? 'the connection was closed';
+    this.fail(`Failed to read from the source node: ${reason}`);
   }
 
   requestFailed(error: Refusal, command: string): void {

@@ -28,6 +28,7 @@ export class ExportLink implements SnapshotSink {
   isHeldBack = false;
   /** Bytes of changes that were handed to the network. */
   sentBytes = 0;
+  unsentSnapshotBytes = 0;
 
   private readonly socket: net.Socket;
   private readonly stats: ExportLinkParts['stats'];
@@ -72,7 +73,11 @@ export class ExportLink implements SnapshotSink {
   /** Sends a part of the snapshot. */
   write(bytes: Uint8Array): void {
     this.stats.slotExportBytes += bytes.length;
-    this.socket.write(bytes, () => this.spares.add(bytes));
+    this.unsentSnapshotBytes += bytes.length;
+    this.socket.write(bytes, () => {
+      this.unsentSnapshotBytes -= bytes.length;
+      this.spares.add(bytes);
+    });
   }
 
   takeSpare(): Uint8Array | undefined {

@@ -275,3 +275,52 @@ t.test('AUTH of MIGRATESLOTS logs in at the target, and is not shown', async (t)
   t.notMatch(await source.ask('SLOWLOG GET'), 'secret');
   await untilState(source, 'success');
 });
+
+t.test('values move whatever limits the target has for its clients', async (t) => {
+  const source = await startClusterNode(t, 'ours', { loadmodule: 'bloom' });
+  const limits = {
+    'proto-max-bulk-len': '1mb',
+    'client-query-buffer-limit': '1mb',
+    'maxmemory-clients': '1mb',
+  };
+  const target = await startClusterNode(t, 'ours', { loadmodule: 'bloom', ...limits });
+  await formCluster([source, target]);
+  const large = 'x'.repeat(3_000_000);
+  await source.ask(`SET {b}string ${large}`);
+  await source.ask(`RPUSH {b}list ${large} ${large} small ${large}`);
+  await source.ask('BF.RESERVE {b}bloom 0.001 2000000');
+  await source.ask('DEBUG SLOTMIGRATION PREVENT-PAUSE 1');
+  await source.ask(`CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE ${target.id}`);
+  await untilState(source, 'waiting-to-pause');
+  await target.ask('CONFIG SET proto-max-bulk-len 2mb');
+  await source.ask(`APPEND {b}string ${large}`);
+  const digest = await source.ask('DEBUG DIGEST');
+  await source.ask('DEBUG SLOTMIGRATION PREVENT-PAUSE 0');
+  await untilState(source, 'success');
+  t.equal(await target.ask('DEBUG DIGEST'), digest);
+  t.match(
+    await target.ask('INFO commandstats'),
+    'cmdstat_rpush:calls=3,',
+    'large elements begin no batch',
+  );
+});
+
+t.test('an import fails with the reason when its link cannot be read', async (t) => {
+  const [source, target] = [await startClusterNode(t, 'ours'), await startClusterNode(t, 'ours')];
+  await formCluster([source, target]);
+  for (const [digit, bytes, reason] of [
+    ['1', '*1\r\n$-7\r\n', 'ERR Protocol error: invalid bulk length'],
+    ['2', 'QUIT\r\n', 'the connection was closed'],
+  ]) {
+    const link = await target.connect();
+    await link.send(
+      `CLUSTER SYNCSLOTS ESTABLISH SOURCE ${source.id} NAME ${digit.repeat(40)} SLOTSRANGE 0 9`.split(
+        ' ',
+      ),
+    );
+    link.socket.write(bytes);
+    await link.closed();
+    await untilState(target, 'failed');
+    t.equal((await latestMove(target)).message, `Failed to read from the source node: ${reason}`);
+  }
+});
