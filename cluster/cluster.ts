@@ -15,6 +15,7 @@ import {
   receivePong,
 } from './failure-detection.js';
 import {
+  broadcastPong,
   type PingType,
   probeGossip,
   receiveExtensions,
@@ -165,10 +166,11 @@ export class Cluster {
   /** Continues a failover, and updates `cluster_state`. Valkey: `clusterBeforeSleep`. */
   private afterEvent(): void {
     const { state } = this;
-    // With `if-empty`, the flag follows the offset.
+    // The flag follows the replica's data. Its shard needs it for the ranks of an election, and for SHUTDOWN FAILOVER.
     if (state.myself.has(NodeFlag.noFailover) !== state.declinesFailover) {
       state.myself.setFlag(NodeFlag.noFailover, state.declinesFailover);
       state.changed();
+      broadcastPong(state);
     }
     continueManualFailover(state);
     continueElection(state);

@@ -108,6 +108,8 @@ export class ReplicaHandshake {
   heardAtMs = 0;
   /** When the link went down; -1 if it has not been up since this server became a replica. */
   downSinceMs = -1;
+  /** When the primary chose between a full and a partial sync. */
+  psyncAnsweredAtMs = 0;
 
   private readonly host: HandshakeHost;
   /** Handlers for the outstanding replies, in order. */
@@ -323,6 +325,8 @@ export class ReplicaHandshake {
 
   /** Valkey: replicaProcessPsyncReply. */
   private readonly readPsyncReply: LineReader = (line) => {
+    // A dual-channel sync sends a second PSYNC.
+    if (this.state !== 'sync') this.psyncAnsweredAtMs = this.heardAtMs;
     const isAccepted = this.handlePsyncReply(line);
     // If the target refuses, FAILOVER is aborted: this server is a primary again, and the link is closed.
     if (this.host.isFailoverInProgress) this.host.failoverAnswered(isAccepted);

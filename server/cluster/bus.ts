@@ -52,6 +52,8 @@ export class Bus<Link extends BusLink> {
   closesOnDrop = false;
   /** How many connections were closed because too much waited there. */
   closedByLimit = 0;
+  /** Links that were accepted, and links that were opened. */
+  established = { inbound: 0, outbound: 0 };
 
   private readonly context: ServerContext;
   private readonly user: BusUser<Link>;
@@ -109,6 +111,7 @@ export class Bus<Link extends BusLink> {
     this.context.log.verbose(
       `Accepting cluster node connection from ${remoteAddress}:${remotePort}`,
     );
+    this.established.inbound++;
     this.attach(this.user.accepted(), socket).start(this.readBuffer);
   }
 
@@ -121,6 +124,7 @@ export class Bus<Link extends BusLink> {
     const socket = network.connect(address, isSecure, () =>
       background.run(() => {
         if (!this.sockets.has(link)) return;
+        this.established.outbound++;
         opening.start(this.readBuffer);
         this.user.connected(link);
       }),
@@ -243,6 +247,7 @@ export class Bus<Link extends BusLink> {
     this.sent = new Traffic();
     this.received = new Traffic();
     this.closedByLimit = 0;
+    this.established = { inbound: 0, outbound: 0 };
   }
 
   /** Closes everything; the user hears nothing more. */

@@ -29,6 +29,8 @@ export interface ClusterEffects extends HostEffects {
   areWritesPaused(): boolean;
   /** The primary is PFAIL or FAIL: aborts a full sync that has stalled for `cluster-node-timeout`. */
   endStalledSync(): void;
+  /** Calls `listener` whenever the link to the primary comes up. */
+  whenSynced?(listener: () => void): void;
   readonly modules: ModuleTraffic;
 }
 
@@ -200,6 +202,8 @@ export class ServerCluster {
     this.now.start(this.isIrreplaceable);
     // Keys may have been deleted.
     context.effects.endBackgroundUnit();
+    // The flag `nofailover` must not outlast a sync until the next tick: SHUTDOWN FAILOVER may follow immediately.
+    this.effects.whenSynced?.(() => context.background.run(() => this.now.change(() => {})));
     const tick = () => {
       this.bus.enforceSendBufferLimit();
       this.now.tick();

@@ -14,7 +14,7 @@ import { replicationPortOf } from './endpoint.js';
 export interface EffectsParts {
   readonly context: ServerContext;
   readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
-  readonly missingData: Pick<MissingData, 'reason'>;
+  readonly missingData: Pick<MissingData, 'isNewInShard' | 'isUnfit' | 'onSynced'>;
   readonly modules: ModuleTraffic;
   readonly pause: ClientPause;
   readonly pubsub: Pubsub;
@@ -24,28 +24,28 @@ export interface EffectsParts {
 }
 
 export function clusterEffects(parts: EffectsParts): ClusterEffects {
-  const { context, fullSync, pause, primaryLink, pubsub, replication } = parts;
-  /** Whether the data is that of the current primary, or of its shard. */
-  let hasShardData = true;
+  const { context, fullSync, missingData, pause, primaryLink, pubsub, replication } = parts;
   return {
     modules: parts.modules,
     replicateFrom(primary, needsFullSync) {
-      if (needsFullSync) hasShardData = false;
+      if (needsFullSync) missingData.isNewInShard = true;
       primaryLink.setPrimary({
         host: primary.ip,
         port: replicationPortOf(primary, context.config.values),
       });
     },
     promote() {
-      hasShardData = true;
+      missingData.isNewInShard = false;
       primaryLink.promote();
     },
     replicationOffset() {
       if (!context.isReplica) return replication.offset;
-      if (primaryLink.handshake.state === 'connected') hasShardData = true;
-      return hasShardData ? (primaryLink.position?.offset ?? 0) : 0;
+      return missingData.isNewInShard ? 0 : (primaryLink.position?.offset ?? 0);
     },
-    lacksData: () => parts.missingData.reason !== null,
+    lacksData: () => context.isReplica && missingData.isUnfit,
+    whenSynced(listener) {
+      missingData.onSynced = listener;
+    },
     primarySilentMs() {
       const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
       if (state === 'none') return 0;

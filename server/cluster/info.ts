@@ -45,7 +45,10 @@ export function clusterInfo({ bus, now }: ServerCluster): string {
     stats_module_bytes_received: bus.received.moduleBytes,
   };
   const lines = Object.entries(fields).map(([name, value]) => `cluster_${name}:${value}\r\n`);
-  return `${lines.join('')}total_cluster_links_buffer_limit_exceeded:${bus.closedByLimit}\r\n`;
+  return `${lines.join('')}total_cluster_links_buffer_limit_exceeded:${bus.closedByLimit}\r
+total_cluster_links_established_inbound:${bus.established.inbound}\r
+total_cluster_links_established_outbound:${bus.established.outbound}\r
+`;
 }
 
 function packetFields({ packets }: Traffic, direction: string): Record<string, number> {

@@ -67,6 +67,7 @@ master_sync_last_io_seconds_ago:${secondsSince(heardAtMs)}\r
 master_port:${port}\r
 master_link_status:${isUp ? 'up' : 'down'}\r
 master_last_io_seconds_ago:${isUp ? secondsSince(heardAtMs) : -1}\r
+last_successful_sync_duration_ms:${primaryLink.lastFullSyncMs}\r
 master_sync_in_progress:${state === 'sync' ? 1 : 0}\r
 slave_read_repl_offset:${hasPosition ? replication.readOffset : NO_OFFSET}\r
 slave_repl_offset:${hasPosition ? replication.offset : NO_OFFSET}\r

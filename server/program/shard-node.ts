@@ -21,6 +21,8 @@ export interface ReplicaStatus {
   readonly isLoading: boolean;
   /** Whether its link to the primary has been up since it started. */
   readonly wasLinked: boolean;
+  /** Whether it is missing data, so that it must not be promoted automatically. */
+  readonly isUnfit: boolean;
   /** Null when its data is no complete copy of anything, as after a full sync that broke off. */
   readonly position: ReportedOffset | null;
 }
@@ -87,6 +89,7 @@ function statusOf(server: Server, { now }: ServerCluster): NodeStatus {
     isReplica: myself.isReplica,
     isLoading: context.dataset.isLoading || context.dataset.isAsyncLoading,
     wasLinked: state === 'connected' || downSinceMs >= 0,
+    isUnfit: server.missingData.isUnfit,
     position: primaryLink.position,
     primaryId: myself.primary?.id ?? null,
     isLinked: state === 'connected',

@@ -38,6 +38,7 @@ export class RemoteReplica {
         isReplica: field('role') === 'slave',
         isLoading: field('loading') === '1' || field('async_loading') === '1',
         wasLinked: field('master_link_down_since_seconds') !== '-1',
+        isUnfit: field('replica_lacks_data') !== '',
         position: offset === NO_OFFSET ? null : { id: field('master_replid'), offset },
       };
     } catch (error) {

@@ -112,7 +112,7 @@ export class Takeover {
   }
 
   private hasMore(replica: Replica | undefined, status: ReplicaStatus | null | undefined): boolean {
-    if (!status) return false;
+    if (!status || status.isUnfit) return false;
     if (status.wasLinked) return isAhead(status.position, this.dump, true);
     // The replica has restarted since it was linked, and has only what it saved.
     if (replica instanceof NodeProcess) return this.hasNewerFile(replica);

@@ -20,6 +20,11 @@ export interface MissingDataParts {
 }
 
 export class MissingData {
+  /** Set when a cluster node joins another shard: until it has synced, it has none of that shard's data. */
+  isNewInShard = false;
+  /** Called when a sync has made the replica fit for a failover. */
+  onSynced: () => void = () => {};
+
   private readonly context: ServerContext;
   private readonly parts: MissingDataParts;
   private cause: string | null = null;
@@ -36,10 +41,10 @@ export class MissingData {
     return this.context.isReplica ? this.cause : null;
   }
 
-  /** Whether Sentinel must pass it over: also while it loads, and while it is empty before its first sync. */
+  /** Whether an automatic failover must pass it over: also while it loads, and while it is empty before its first sync. */
   get isUnfit(): boolean {
     const { dataset, keyspace } = this.context;
-    if (this.reason !== null || dataset.isLoading) return true;
+    if (this.reason !== null || this.isNewInShard || dataset.isLoading) return true;
     return !this.parts.primaryLink.hasSynced && keyspace.size === 0;
   }
 
@@ -72,10 +77,17 @@ export class MissingData {
     return this.context.isReplica;
   }
 
+  /** The link to the primary is up, after a full or a partial sync. */
+  synced(): void {
+    this.isNewInShard = false;
+    this.onSynced();
+  }
+
   /** A full sync has succeeded, or an operator has declared the data good by promoting the replica. */
   clear(): void {
     this.context.dataset.isDropped = false;
     this.cause = null;
+    this.isNewInShard = false;
     if (this.marker !== null) removeQuietly(this.context.disk, this.marker);
     this.marker = null;
   }

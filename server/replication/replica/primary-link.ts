@@ -73,6 +73,8 @@ export class PrimaryLink implements HandshakeHost {
   private pendingStream: ByteQueue | null = null;
   pendingBytes = 0;
   peakPendingBytes = 0;
+  /** The time from the reply to PSYNC until the RDB was loaded; -1 before the first full sync. */
+  lastFullSyncMs = -1;
   /** Dual-channel sync: whether the RDB is loaded, and +CONTINUE is still outstanding. */
   private waitsForPsync = false;
   /** Whether the dataset matches the replication ID and offset, so that a partial resync may be tried. */
@@ -435,6 +437,7 @@ export class PrimaryLink implements HandshakeHost {
       },
       ended: (succeeded) => {
         if (!succeeded) return this.handshake.loadFailed(this.nowMs);
+        this.lastFullSyncMs = Math.round(this.nowMs - this.handshake.psyncAnsweredAtMs);
         replication.adoptPosition(position);
         if (loading.isOfRedis) this.follow(true);
         // Only now: a sync that breaks off leaves the old position, with its database.
@@ -484,6 +487,7 @@ export class PrimaryLink implements HandshakeHost {
         );
         if (client.closed) return this.lost();
         primaryStream.client = client;
+        this.parts.missingData.synced();
         primaryStream.acknowledge();
       });
     });

@@ -117,12 +117,19 @@ CLUSTER SHARDS
 CLUSTER NODES
 CLUSTER RESET HARD`;
 
+/** Removes the fields of Valkey 9.2 from the end of a reply, and from its length. */
+const withoutNewerFields = (reply: string) =>
+  reply.replace(
+    /^\$(\d+)([\s\S]*?)((?:total_cluster_links_established_\w+:0\r\n){2})/,
+    (_, length, before, fields) => `$${length - fields.length}${before}`,
+  );
+
 /** Replies without what differs between any two nodes: ids, ports. */
 async function repliesOf(wire: WireConnection, port: number): Promise<string[]> {
   const id = `${await wire.send(['CLUSTER', 'MYID'])}`.slice(5, 45);
   const replies: string[] = [];
   for (const line of REQUESTS.trim().split('\n')) {
-    const reply = `${await wire.send(line.replace(/\bME\b/, id).split(' '))}`;
+    const reply = withoutNewerFields(`${await wire.send(line.replace(/\bME\b/, id).split(' '))}`);
     replies.push(
       line.startsWith('HELLO')
         ? ''

@@ -1,8 +1,9 @@
 /** A replica that lacks data never passes for one that has it. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { whyNotReady } from '../../../server/http/readiness.js';
+import { slowTest } from '../../helpers/slow.js';
 import { PORT } from '../../simulation/machine.js';
 import { ask, differenceBetween, Scene } from './scene.js';
 
@@ -153,6 +154,48 @@ t.test('in a cluster it holds no election, but CLUSTER FAILOVER FORCE promotes i
   await scene.until(async () => /role:master/.test(await infoOf(replica)), 50);
   t.notMatch(await infoOf(replica), /lacks_data/);
 });
+
+const WITHOUT_SHARD_DATA = {
+  'is empty after a restart': async (scene: Scene, [primary, , , replica]) => {
+    await ask(primary, 'config set repl-diskless-sync-delay 60');
+    replica.kill();
+    rmSync(join(replica.folder, 'dump.rdb'), { force: true });
+    await scene.start(replica);
+    return primary;
+  },
+  'has only the keys of its former shard': async (scene: Scene, [, primary, , replica]) => {
+    const id = await ask(primary, 'config set repl-diskless-sync-delay 60', 'cluster myid');
+    await scene.awaited(ask(replica, `cluster replicate ${id}`));
+    return primary;
+  },
+};
+
+for (const [name, loseData] of Object.entries(WITHOUT_SHARD_DATA)) {
+  slowTest(`a cluster replica that ${name} is only promoted manually`, async (t) => {
+    const scene = new Scene(t);
+    const nodes = await scene.cluster(3, 4, {
+      'cluster-node-timeout': '1000',
+      'cluster-replica-validity-factor': '0',
+      appendonly: 'no',
+    });
+    const [first, , other, replica] = nodes;
+    const view = async () => `${await ask(other, 'cluster nodes')}`;
+    await ask(first, 'set b 1');
+    await scene.inSync(first, replica);
+    await scene.until(async () => / slave /.test(await view()), 50);
+    t.match(await infoOf(replica), /last_successful_sync_duration_ms:\d+\r/);
+    const primary = await loseData(scene, nodes);
+    await scene.timeline.advance(2000);
+    primary.kill();
+    await scene.until(async () => /master,fail /.test(await view()), 50);
+    await scene.timeline.advance(5000);
+    t.match(await view(), /slave,nofailover/);
+    t.match(await infoOf(replica), /role:slave[\s\S]*slave_priority:0/);
+    await ask(replica, 'cluster failover force');
+    await scene.until(async () => !/slave|nofailover/.test(await view()), 50);
+    t.match(await infoOf(replica), /role:master/);
+  });
+}
 
 t.test('a replica that evicts stays fit when a write meets an evicted key', async (t) => {
   const scene = new Scene(t);
