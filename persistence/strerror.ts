@@ -6,6 +6,7 @@ const TEXTS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'Address already in use',
   EADDRNOTAVAIL: 'Cannot assign requested address',
   EAFNOSUPPORT: 'Address family not supported by protocol',
+  EAI_AGAIN: 'Temporary failure in name resolution',
   EBADF: 'Bad file descriptor',
   EBUSY: 'Device or resource busy',
   ECONNREFUSED: 'Connection refused',

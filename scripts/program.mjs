@@ -57,6 +57,7 @@ export async function bundleProgram() {
       'server/main.ts',
       'server/io-threads/thread.ts',
       'server/io-threads/send-back.ts',
+      'server/context/system-lookup.ts',
       'server/redirect/preload.ts',
     ],
     entryNames: '[name]',

@@ -59,4 +59,6 @@ function stabilizeSocketOptions(): void {
 }
 
 if (isSendingBack()) sendSocketsBack();
+else if (process.env.VALKEY_TS_LOOKUP_HELPER === '1' && process.send !== undefined)
+  void import('./context/system-lookup.js').then(({ answerLookups }) => answerLookups());
 else void main(process.argv.slice(2));

@@ -12,6 +12,9 @@ import type { SentinelState } from './state.js';
 
 export const HELLO_CHANNEL = '__sentinel__:hello';
 const FIELDS = 8;
+/** A hello beyond these limits does not wait for a lookup. Its sender repeats it anyway. */
+const MAX_WAITING_HELLOS = 1000;
+const MAX_WAITING_LENGTH = 2000;
 /** An ID goes into the configuration file, so it must not hold anything odd. */
 const ID = /^\w+$/;
 
@@ -33,7 +36,7 @@ export function sendHello(state: SentinelState, instance: AnyInstance): void {
 
 /** Has hellos sent at once, since the address of the primary is new. */
 export function forceHellos(primary: Primary): void {
-  for (const instance of [primary, ...primary.replicas.values(), ...primary.peers.values()]) {
+  for (const instance of primary.instances) {
     instance.helloSentAtMs = 0;
   }
 }
@@ -46,14 +49,20 @@ export function receiveHello(state: SentinelState, hello: string): void {
   if (fields.length !== FIELDS || primary === undefined) return;
   if (id === state.id || !ID.test(id)) return;
   const address = state.addressOf(ip, Number(port));
+  const target = state.addressOf(host, Number(hostPort));
+  if (state.isResolving(address) || state.isResolving(target)) {
+    const { waitingHellos } = state;
+    if (waitingHellos.size < MAX_WAITING_HELLOS && hello.length <= MAX_WAITING_LENGTH)
+      waitingHellos.add(hello);
+    return;
+  }
   const peer =
     address &&
     (knownPeer(state, primary, address, id) ?? addOrMovePeer(state, primary, address, id));
   state.updateEpoch(Number(epoch), primary);
   if (!peer) return;
   peer.helloAtMs = state.nowMs;
-  const target = state.addressOf(host, Number(hostPort));
-  // A name that is not looked up yet: the next hello will find it.
+  // The name has no IP address, so it may be that of the current primary. A later hello tries again.
   if (!target || target.ip === '') return;
   updatePrimaryAddress(state, peer, target, Number(configEpoch));
 }

@@ -27,6 +27,8 @@ export interface SentinelHost {
   readonly password: string;
   /** The IP address of a host: empty while it is unknown, undefined for a name that may not be looked up. */
   resolve(host: string): string | undefined;
+  /** Whether the first lookup of a name is pending. The host calls `nameResolved` when it completes. */
+  isResolving(host: string): boolean;
   /** Writes the configuration file. @returns Whether it is safe on disk now. */
   save(): boolean;
   /** Writes an event to the log and, above level `debug`, publishes it on the channel `type`. */

@@ -36,7 +36,7 @@ export function receiveInfo(
   updateRunId(state, server, fields.get('run_id') ?? '');
   server.linkDownMs = Number(fields.get('master_link_down_since_seconds') ?? 0) * 1000;
   updateFailoverState(state, server, fields.get('master_failover_state'));
-  if (server instanceof Primary) discoverReplicas(state, server, fields);
+  if (server instanceof Primary) discoverReplicas(state, server);
   const role = fields.get('role');
   if (role !== 'master' && role !== 'slave') return;
   if (role === 'slave' && !(server instanceof Primary)) updateReplicaInfo(state, server, fields);
@@ -74,14 +74,13 @@ function updateFailoverState(
   server.failoverStateSinceMs = nowMs;
 }
 
-/** Finds new replicas: `slave0:ip=127.0.0.1,port=6380,state=online,…`. */
-function discoverReplicas(state: SentinelState, primary: Primary, fields: Fields): void {
-  for (const [name, value] of fields) {
-    if (!/^slave\d/.test(name)) continue;
+/** Finds new replicas in the last INFO: `slave0:ip=127.0.0.1,port=6380,state=online,…`. */
+export function discoverReplicas(state: SentinelState, primary: Primary): void {
+  for (const [, value = ''] of primary.info?.matchAll(/^slave\d+:(.*)/gm) ?? []) {
     const ip = /(?:^|,)ip=([^,]*)/.exec(value)?.[1] ?? '';
     const port = Number(/(?:^|,)port=(\d+)/.exec(value)?.[1] ?? 0);
     const address = state.addressOf(ip, port);
-    if (address === undefined || address.ip === '') continue;
+    if (address === undefined || state.isResolving(address)) continue;
     const replica = addReplica(state, primary, address);
     if (replica === undefined) continue;
     state.event('notice', '+slave', replica);

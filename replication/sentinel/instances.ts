@@ -232,6 +232,11 @@ export class Primary extends MonitoredServer {
     this.leaderEpoch = epoch;
   }
 
+  /** This primary, its replicas and its other Sentinels. */
+  get instances(): AnyInstance[] {
+    return [this, ...this.replicas.values(), ...this.peers.values()];
+  }
+
   /** Where clients find the primary: the promoted replica, once it is one. */
   get currentAddress(): InstanceAddress {
     const { isDecided, promoted } = this.failover;

@@ -71,6 +71,11 @@ export function addReplica(
   return replica;
 }
 
+export function removeReplica(state: SentinelState, replica: MonitoredReplica): void {
+  remove(state, replica);
+  replica.primary.replicas.delete(replica.name);
+}
+
 /** Adds another Sentinel, which shares the link of those with the same ID. @returns Undefined if it is known. */
 export function addPeer(
   state: SentinelState,

@@ -19,6 +19,8 @@ export function connect(state: SentinelState, instance: AnyInstance): void {
   const { host, nowMs, periods } = state;
   const { address, link } = instance;
   if (link.isConnected || address.port === 0) return;
+  // An instance cannot be late with its reply before the first attempt to reach it.
+  if (state.isResolving(address)) link.reset(nowMs);
   if (nowMs - link.connectTriedAtMs < periods['ping-period']) return;
   link.connectTriedAtMs = nowMs;
   // The name may lead to another IP address than before.

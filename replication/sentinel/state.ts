@@ -59,6 +59,8 @@ export class SentinelState {
   };
   readonly failures: SimulatedFailures = { afterElection: false, afterPromotion: false };
   readonly primaries = new Map<string, Primary>();
+  /** Hellos that mention a name whose first lookup is pending. */
+  readonly waitingHellos = new Set<string>();
   /** 40 hexadecimal digits, the same for ever; empty until they are chosen. */
   id = '';
   /** The time of the event that is being handled, in ms since 1970. */
@@ -90,6 +92,11 @@ export class SentinelState {
     const ip = this.host.resolve(host);
     if (ip === undefined || !(port >= 0 && port <= MAX_PORT)) return undefined;
     return { host, ip, port };
+  }
+
+  /** Whether it is too early to compare an address with others, or to conclude that it is unreachable. */
+  isResolving(address: InstanceAddress | undefined): boolean {
+    return address?.ip === '' && this.host.isResolving(address.host);
   }
 
   /** The host of an address as others are told of it: its name only if that is wanted, or all that is known. */

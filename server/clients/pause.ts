@@ -16,7 +16,7 @@ import { type Client, INTERNAL_CLIENT_ID } from './state/client.js';
 export type PauseScope = 'write' | 'all';
 
 /** Why requests are held. Each purpose has its own pause, and ends only that. */
-export type PausePurpose = 'client' | 'shutdown' | 'failover' | 'migrate' | 'slots';
+export type PausePurpose = 'client' | 'shutdown' | 'failover' | 'migrate' | 'slots' | 'lookup';
 
 interface OnePause {
   readonly scope: PauseScope;

@@ -11,7 +11,9 @@ import { isLocal } from '../clients/is-local.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
 import { warnOfUnusedSettings } from '../config/startup-checks.js';
 import { argumentsToRewrite } from '../modules/arguments.js';
+import { lookUpForRebind } from '../network/rebind.js';
 import type { ServerCall } from '../server.js';
+import { afterLookup } from './after-lookup.js';
 import { configInfo } from './config-info.js';
 
 const ADMIN = {
@@ -81,20 +83,24 @@ const configSet = command(
   },
   (call: ServerCall) => {
     const pairs = readPairs(call);
-    const { config, log } = call.server.context;
+    const { client, server } = call;
+    const { config, dataset, log } = server.context;
     const { enableProtectedConfigs } = config.values;
     const protectedAllowed =
-      enableProtectedConfigs === 'yes' ||
-      (enableProtectedConfigs === 'local' && isLocal(call.client));
-    const { isAsyncLoading, isLoading } = call.server.context.dataset;
-    const loading = isLoading || isAsyncLoading;
-    const refused = config.set(pairs, { protectedAllowed, loading });
-    if (refused !== undefined) throw refused;
-    warnOfUnusedSettings(
-      config,
-      log,
-      pairs.map(([name]) => config.nameOf(name)),
-    );
+      enableProtectedConfigs === 'yes' || (enableProtectedConfigs === 'local' && isLocal(client));
+    const apply = (): void => {
+      const loading = dataset.isLoading || dataset.isAsyncLoading;
+      const refused = config.set(pairs, { protectedAllowed, loading });
+      if (refused !== undefined) throw refused;
+      warnOfUnusedSettings(
+        config,
+        log,
+        pairs.map(([name]) => config.nameOf(name)),
+      );
+    };
+    const lookup = lookUpForRebind(server.context, server.listener, pairs);
+    if (lookup !== null) return afterLookup(call, lookup, apply);
+    apply();
     call.reply.ok();
   },
 );

@@ -86,7 +86,7 @@ export class ServerContext {
     this.rejections = new Rejections(log);
     this.emulation = new Emulation(config.values, log, this.rejections);
     this.disk = disk ?? new SystemDisk();
-    this.network = network ?? new SystemNetwork(new Tls(config, clock, log), config.values);
+    this.network = network ?? new SystemNetwork(new Tls(config, clock, log), config.values, log);
     this.random = new Random(seed ?? new SystemRandom().int(2 ** 53));
     this.secrets = seed === undefined ? new SystemRandom() : this.random;
     clock.refresh();

@@ -14,7 +14,7 @@ interface BoundHandle {
  * A private function of Node that binds a socket synchronously. It returns a handle, or a negative error number.
  * Other runtimes may lack it. The public API reports errors only in a later turn.
  */
-export interface WithBind {
+interface WithBind {
   _createServerHandle?(
     host: string,
     port: number,
@@ -48,6 +48,14 @@ export function bindHandle({ host, port }: Endpoint): BoundHandle | number | und
   const family = host.includes(':') ? 6 : 4;
   const flags = family === 6 ? IPV6_ONLY : 0;
   return (net as unknown as WithBind)._createServerHandle?.(host, port, family, undefined, flags);
+}
+
+/** Whether this machine has an IP address. True if the runtime cannot tell. @internal */
+export function isOwnAddress(host: string): boolean {
+  const handle = bindHandle({ host, port: 0 });
+  if (typeof handle === 'number') return false;
+  handle?.close();
+  return true;
 }
 
 export function systemError(code: string): Error {

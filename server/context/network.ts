@@ -6,15 +6,20 @@
  */
 import net from 'node:net';
 import { connect as connectWithTls } from 'node:tls';
+import type { LogWriter } from '../log/log.js';
 import type { Handshake } from '../tls/acceptor.js';
 import type { Tls } from '../tls/tls.js';
-import { type Endpoint, listenAtOnce, type WithBind } from './listen.js';
+import { type Endpoint, isOwnAddress, listenAtOnce } from './listen.js';
+import { isName, lookupError, Resolver } from './resolver.js';
+import type { DnsAnswer } from './system-lookup.js';
 
-/** Every address of this machine in IPv6. */
-const ANY_IPV6 = '::';
+/** Keeps a socket in the state `connecting`, in which it buffers writes, until `connect` is called again. */
+const NOT_YET = { host: 'pending.invalid', lookup: (): void => {} };
 
 export interface Network {
   readonly tls: Tls;
+  /** @internal */
+  readonly resolver: Resolver;
   /**
    * Starts to listen. If that fails, `listening` of the result is false, and an `error` event may follow.
    *
@@ -36,12 +41,18 @@ export interface Network {
 /** The network of the operating system. */
 export class SystemNetwork implements Network {
   readonly tls: Tls;
+  readonly resolver: Resolver;
 
   private readonly settings: { readonly bindSourceAddr: string };
+  private readonly log: LogWriter | undefined;
+  /** The value of `bind-source-addr` about which a warning was logged. */
+  private unusableSource = '';
 
-  constructor(tls: Tls, settings: SystemNetwork['settings']) {
+  constructor(tls: Tls, settings: SystemNetwork['settings'], log?: LogWriter) {
     this.tls = tls;
     this.settings = settings;
+    this.log = log;
+    this.resolver = new Resolver((message) => log?.warning(message));
   }
 
   listen(
@@ -62,39 +73,65 @@ export class SystemNetwork implements Network {
   }
 
   connect({ host, port }: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
-    const options = { host, port, ...sourceFor(host, this.settings.bindSourceAddr) };
+    const { resolver } = this;
+    const source = this.settings.bindSourceAddr;
+    // Node needs the source address before it looks up the host, but the choice depends on both answers.
+    const isDeferred = source !== '' && (isName(source) || isName(host));
+    const lookup = lookupBy((name) => resolver.lookUp(name));
+    const options = isDeferred
+      ? { port, ...NOT_YET }
+      : { host, port, lookup, ...this.sourceFor(source, [source], [host]) };
     const socket = isSecure
       ? connectWithTls({ ...options, ...nameOf(host), ...this.tls.connectOptions })
       : net.connect(options);
+    if (isDeferred) {
+      void Promise.all([resolver.lookUp(source), resolver.lookUp(host)]).then(([from, to]) => {
+        if (socket.destroyed) return;
+        const local = this.sourceFor(source, from.ips, to.ips);
+        socket.connect({ host, port, lookup: lookupBy(async () => to), ...local });
+      });
+    }
     socket.setNoDelay(true);
     return socket.once(isSecure ? 'secureConnect' : 'connect', opened);
   }
+
+  /** As in Valkey, a wrong `bind-source-addr` does not prevent connections: the system chooses the address instead. */
+  private sourceFor(
+    source: string,
+    sourceIps: readonly string[],
+    targetIps: readonly string[],
+  ): { localAddress?: string; family?: number } {
+    if (source === '' || targetIps.length === 0) return {};
+    const own = sourceIps.filter(isOwnAddress);
+    for (const family of targetIps.map(net.isIP)) {
+      const localAddress = own.find((ip) => net.isIP(ip) === family);
+      if (localAddress !== undefined) return { localAddress, family };
+    }
+    if (this.unusableSource !== source)
+      this.log?.warning(
+        `Cannot connect to ${targetIps[0]} from bind-source-addr ${source}. The system chooses the source address.`,
+      );
+    this.unusableSource = source;
+    return {};
+  }
 }
 
-/**
- * Connects from the address `source`. If that is not possible, the system chooses one: a wrong `bind-source-addr` does
- * not prevent connections.
- */
-function sourceFor(host: string, source: string): { localAddress?: string; family?: 4 | 6 } {
-  const family = net.isIP(source);
-  if (family !== 4 && family !== 6) return {};
-  if (net.isIP(host) !== 0 && net.isIP(host) !== family) return {};
-  const bound = (net as unknown as WithBind)._createServerHandle?.(source, 0, family, undefined, 0);
-  if (typeof bound === 'number') return {};
-  bound?.close();
-  return { localAddress: source, family };
+/** The `lookup` option of a socket. */
+function lookupBy(lookUp: (name: string) => Promise<DnsAnswer>): net.LookupFunction {
+  return (name, { all, family }, done) => {
+    void lookUp(name).then((answer) => {
+      const found = answer.ips
+        .map((address) => ({ address, family: net.isIP(address) }))
+        .filter((one) => !family || one.family === family);
+      const [first] = found;
+      if (first === undefined) done(lookupError(name, answer), []);
+      else if (all) done(null, found);
+      else done(null, first.address, first.family);
+    });
+  };
 }
 
 /** The name for SNI, which must not be an IP address. */
 function nameOf(host: string): { readonly servername?: string } {
   return net.isIP(host) ? {} : { servername: host };
-}
-
-/** The IP address of a host, which may be a name. */
-export async function addressOf(host: string): Promise<string> {
-  // By default a server listens on ANY_IPV6. To recognize it, `isIP` would take 4 ms for its regular expression.
-  if (host === ANY_IPV6 || net.isIP(host) !== 0) return host;
-  // Imported here because few servers need it, and it delays the start.
-  const { lookup } = await import('node:dns/promises');
-  return (await lookup(host)).address;
 }

@@ -16,10 +16,12 @@ export function startAgain(args: readonly string[], options: SpawnOptions): Chil
 }
 
 /**
- * The arguments of `ownBinary()` that start the helper process of an I/O thread. Node gets the code itself, because the
- * package may be gone by the time a thread starts.
+ * The arguments of `ownBinary()` that start a helper process. Node gets the code itself, because the package may be gone by
+ * the time the process starts. The executable recognizes a helper by its environment.
+ *
+ * @param main - The function that `file` exports.
  */
-export function helperArguments(): readonly string[] {
+export function helperArguments(file: string, main: string): readonly string[] {
   if (IS_EXECUTABLE) return [];
-  return ['-e', `${readOwnFile('send-back.js')}module.exports.sendSocketsBack();`];
+  return ['-e', `${readOwnFile(`../bundle/${file}`)}module.exports.${main}();`];
 }

@@ -16,6 +16,8 @@ import {
 import net from 'node:net';
 import { startTimer } from '../../datatypes/true-timers.js';
 import { listenAtOnce } from '../context/listen.js';
+import type { Resolver } from '../context/resolver.js';
+import { resolveBindAddresses } from '../network/bind-addresses.js';
 import { Acceptor } from '../tls/acceptor.js';
 import type { AcceptingTls } from '../tls/tls.js';
 import type { HttpResponse } from './response.js';
@@ -65,7 +67,8 @@ class WebSocketUpgradesOnly extends IncomingMessage {
 
 export class HttpListener {
   private readonly handler: HttpHandler;
-  private readonly tcp = net.createServer({ noDelay: true }, (socket) => this.accept(socket));
+  /** One for each address. */
+  private readonly servers: net.Server[] = [];
   /** Parses requests. It never listens. */
   private readonly http: HttpServer;
   /** For each connection, the function that cancels its deadline; the oldest first. */
@@ -96,22 +99,41 @@ export class HttpListener {
 
   /** Resolves to the port. @throws {Error} With the `code` of the system's error. */
   async listen(host: string, port: number): Promise<number> {
-    await once(this.tcp.listen({ host, port }), 'listening');
-    // Later errors are those of single accepts, such as EMFILE.
-    this.tcp.on('error', () => {});
+    await once(this.addServer().listen({ host, port }), 'listening');
     return this.port;
+  }
+
+  /** As `listen`, for the value of `http-bind`, which may be a name. */
+  async listenAtHost(word: string, port: number, resolver: Resolver): Promise<void> {
+    try {
+      for (const { error, host } of await resolveBindAddresses([word], resolver)) {
+        if (error !== undefined) throw error;
+        await this.listen(host, port);
+      }
+    } catch (error) {
+      this.close();
+      throw error;
+    }
   }
 
   /** As `listen`, but in Node the port is known before it returns. */
   async listenAtOnce(host: string, port: number): Promise<void> {
-    listenAtOnce(this.tcp, { host, port }, BACKLOG);
-    if (!this.tcp.listening) await once(this.tcp, 'listening');
-    this.tcp.on('error', () => {});
+    const server = this.addServer();
+    listenAtOnce(server, { host, port }, BACKLOG);
+    if (!server.listening) await once(server, 'listening');
+  }
+
+  private addServer(): net.Server {
+    const server = net.createServer({ noDelay: true }, (socket) => this.accept(socket));
+    this.servers.push(server);
+    if (!this.keepsAlive) server.unref();
+    // The caller sees a failure to listen. Later errors are those of single accepts, such as EMFILE.
+    return server.on('error', () => {});
   }
 
   /** 0 while it does not listen. */
   get port(): number {
-    return (this.tcp.address() as net.AddressInfo | null)?.port ?? 0;
+    return (this.servers.at(-1)?.address() as net.AddressInfo | null)?.port ?? 0;
   }
 
   /** Lets a connection stay open while it is used, or gives it a deadline again. */
@@ -127,12 +149,12 @@ export class HttpListener {
   /** Lets the process end although the port is open. */
   unref(): void {
     this.keepsAlive = false;
-    this.tcp.unref();
+    for (const server of this.servers) server.unref();
   }
 
   /** Stops listening, and closes all connections that have not been upgraded. */
   close(): void {
-    this.tcp.close();
+    for (const server of this.servers) server.close();
     for (const socket of [...this.deadlines.keys(), ...this.kept]) socket.destroy();
   }
 

@@ -49,7 +49,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
   if (hasDir) makeDirectory(config.path('dir'));
   if (sharesDir || !hasDir) config.sharedDir = config.values.dir;
   log.output = plan.openLog?.(config) ?? null;
-  const system = new SystemNetwork(new Tls(config, clock, log), config.values);
+  const system = new SystemNetwork(new Tls(config, clock, log), config.values, log);
   const engine = new Server({
     config,
     clock,

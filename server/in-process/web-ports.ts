@@ -4,7 +4,6 @@ import { runInThisContext } from 'node:vm';
 import { loopIterations } from '../../datatypes/event-loop.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import { HttpPort } from '../http/http-port.js';
-import { bindAddress } from '../network/open-ports.js';
 import type { LocalServer } from './connection/route.js';
 import { RestAddresses } from './rest-addresses.js';
 import type { TestConsole } from './test-console.js';
@@ -51,11 +50,11 @@ export class WebPorts {
     const { engine } = this.owner;
     const { httpBind, httpPort, tlsPort } = engine.context.config.values;
     // With `listen: false`, nothing has read the certificates yet.
-    const { tls } = engine.context.network;
+    const { resolver, tls } = engine.context.network;
     const refused = tlsPort !== 0 && tls.accepting === null ? tls.configure() : null;
     if (refused !== null) throw new Error(`Cannot listen with TLS: ${refused}`);
     const port = new HttpPort({ server: () => engine, ownsProcess: false });
-    await port.listener.listen(bindAddress(httpBind).host, httpPort);
+    await port.listener.listenAtHost(httpBind, httpPort, resolver);
     this.configured = port;
     if (!this.keepsAlive) this.unref();
     if (engine.clients.isClosed) this.closeConfigured();

@@ -8,6 +8,7 @@ const PAUSE_REASONS: Readonly<Record<PausePurpose, string>> = {
   shutdown: 'shutdown_in_progress',
   failover: 'failover_in_progress',
   migrate: 'migrate_in_progress',
+  lookup: 'dns_lookup_in_progress',
   slots: 'slot_migration_in_progress',
 };
 

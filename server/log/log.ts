@@ -37,6 +37,12 @@ export interface LogSink {
   flush?(): void;
 }
 
+/** Receives messages without a timestamp or format. @internal */
+export interface LevelSink {
+  write(level: LogLevel, message: string): void;
+  flush(): void;
+}
+
 /** Longer messages are cut off. In bytes. */
 const MAX_MESSAGE_BYTES = 1023;
 
@@ -81,6 +87,8 @@ export type LogWriter = Pick<Log, LogLevel>;
 export class Log {
   /** Called with each warning, whatever the level of the log. */
   onWarning: (message: string) => void = () => {};
+  /** @internal */
+  syslog: LevelSink | null = null;
   private readonly options: LogOptions;
   private readonly logger: Logger<LogLevel>;
   private readonly offsetAt: OffsetAt;
@@ -106,20 +114,26 @@ export class Log {
   }
 
   debug(message: string): void {
-    this.logger.debug(cut(message));
+    this.write('debug', message);
   }
 
   verbose(message: string): void {
-    this.logger.verbose(cut(message));
+    this.write('verbose', message);
   }
 
   notice(message: string): void {
-    this.logger.notice(cut(message));
+    this.write('notice', message);
   }
 
   warning(message: string): void {
-    this.logger.warning(cut(message));
+    this.write('warning', message);
     this.onWarning(message);
+  }
+
+  private write(level: LogLevel, message: string): void {
+    const text = cut(message);
+    this.logger[level](text);
+    if (this.syslog !== null && this.isEnabled(level)) this.syslog.write(level, text);
   }
 
   /** Whether messages of this level are written: check it before making an expensive one. */
@@ -129,8 +143,10 @@ export class Log {
 
   /** Writes text of any length, such as a crash report: as it is in the legacy format, else as one notice. */
   raw(text: string): void {
-    if (!this.isLegacy) this.logger.notice(text.trim());
-    else if (this.isEnabled('notice')) this.options.sink.write(`${text}\n`);
+    if (!this.isEnabled('notice')) return;
+    if (this.isLegacy) this.options.sink.write(`${text}\n`);
+    else this.logger.notice(text.trim());
+    for (const line of text.match(/[^\r\n]+/g) ?? []) this.syslog?.write('notice', cut(line));
   }
 
   /** Writes a line about a signal. In the legacy format it has a form of its own, and ignores the level. */
@@ -148,6 +164,7 @@ export class Log {
   /** Writes buffered lines. Call it before the process ends. */
   flush(): void {
     this.options.sink.flush?.();
+    this.syslog?.flush();
   }
 
   /** Applies `loglevel`. Call it when the setting changes. */

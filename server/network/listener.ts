@@ -11,7 +11,6 @@ import { blockThread } from '../../datatypes/event-loop.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import { systemError } from '../context/listen.js';
-import { addressOf } from '../context/network.js';
 import { handleOf } from '../context/sockets.js';
 import { Connections, type ConnectionsParts } from './connections.js';
 
@@ -19,6 +18,7 @@ import { Connections, type ConnectionsParts } from './connections.js';
 const MAX_BACKLOG = 32_767;
 
 export interface ListeningAddress {
+  /** An IP address. */
   readonly host: string;
   /** 0 for any free port. */
   readonly port: number;
@@ -94,15 +94,10 @@ export class Listener {
   }
 
   /**
-   * Listens on a TCP port. The host may be a name. Resolves to the port.
+   * Listens on a TCP port. Resolves to the port. Where the runtime can bind synchronously, the call itself does.
    *
    * @throws {Error} With the `code` of the system's error.
    */
-  async listen(address: ListeningAddress): Promise<number> {
-    return this.bindSoon({ ...address, host: await addressOf(address.host) });
-  }
-
-  /** Like `listen`, for an IP address. Where the runtime can bind synchronously, the call itself does. */
   async bindSoon(address: ListeningAddress): Promise<number> {
     const one = this.open(address);
     if (!one.server.listening) await once(one.server, 'listening');
@@ -110,7 +105,7 @@ export class Listener {
     return portOf(one);
   }
 
-  /** Like `listen`, but synchronous. The host is an IP address. */
+  /** Like `bindSoon`, but synchronous. */
   bind(address: ListeningAddress): ListeningSocket {
     const one = this.open(address);
     // Node reports an address in use only by not listening.

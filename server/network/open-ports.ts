@@ -2,38 +2,12 @@
 import { chownSync, existsSync, lstatSync, statSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { codeOf } from '../../protocol/thrown.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
+import { type BindAddress, logBindError, maySkip, resolveBindAddresses } from './bind-addresses.js';
 import type { Listener } from './listener.js';
 import { groupNumber } from './system-groups.js';
-
-/** A parsed address of the `bind` setting. */
-export interface BindAddress {
-  /** The address as written in the setting, for the log. */
-  readonly text: string;
-  readonly host: string;
-  /** Whether the address began with `-`: it is skipped if this machine does not have it. */
-  readonly optional: boolean;
-}
-
-/** Codes of errors for an address, or a family of addresses, that this machine does not have. */
-export const UNAVAILABLE_ADDRESS_CODES = [
-  'EADDRNOTAVAIL',
-  'EAFNOSUPPORT',
-  'EPROTONOSUPPORT',
-  // In Deno an IPv6 socket accepts IPv4 too, so `::` is already in use when `*` was bound before.
-  ...('deno' in process.versions ? ['EADDRINUSE'] : []),
-];
-
-export function bindAddress(word: string): BindAddress {
-  const optional = word.startsWith('-');
-  const text = optional ? word.slice(1) : word;
-  if (text === '*') return { text, host: '0.0.0.0', optional };
-  if (text === '::*') return { text, host: '::', optional };
-  return { text, host: text, optional };
-}
 
 /**
  * Opens all configured sockets.
@@ -42,14 +16,15 @@ export function bindAddress(word: string): BindAddress {
  * @throws {StartRefused} When a socket cannot be opened, or none is configured.
  */
 export async function openPorts(context: ServerContext, listener: Listener): Promise<string[]> {
-  const { port, tlsPort, unixsocket } = context.config.values;
+  const { bind, port, tlsPort, unixsocket } = context.config.values;
   const opened: string[] = [];
-  const { tls } = context.network;
+  const { resolver, tls } = context.network;
   if (tls.isWanted && tls.configure() !== null) {
     throw new StartRefused('Failed to configure TLS. Check logs for more info.');
   }
+  const addresses = await resolveBindAddresses(port || tlsPort ? bind : [], resolver);
   if (port !== 0) {
-    await openTcp(context, listener, port, false);
+    await openTcp(context, listener, addresses, port, false);
     opened.push('tcp');
   }
   if (unixsocket !== '') {
@@ -57,7 +32,7 @@ export async function openPorts(context: ServerContext, listener: Listener): Pro
     opened.push('unix');
   }
   if (tlsPort !== 0) {
-    await openTcp(context, listener, tlsPort, true);
+    await openTcp(context, listener, addresses, tlsPort, true);
     opened.push('tls');
   }
   listener.followsSettings = true;
@@ -70,19 +45,17 @@ export async function openPorts(context: ServerContext, listener: Listener): Pro
 async function openTcp(
   context: ServerContext,
   listener: Listener,
+  addresses: readonly BindAddress[],
   port: number,
   isSecure: boolean,
 ): Promise<void> {
-  for (const word of context.config.values.bind) {
-    const { text, host, optional } = bindAddress(word);
+  for (const address of addresses) {
     try {
-      await listener.listen({ host, port, isSecure });
+      if (address.error !== undefined) throw address.error;
+      await listener.bindSoon({ host: address.host, port, isSecure });
     } catch (error) {
-      const call = codeOf(error) === 'ENOTFOUND' ? '' : 'bind: ';
-      context.log.warning(
-        `Warning: Could not create server TCP listening socket ${text}:${port}: ${call}${systemErrorText(error)}`,
-      );
-      if (!(optional && UNAVAILABLE_ADDRESS_CODES.includes(codeOf(error))))
+      logBindError(context.log, address, port, error);
+      if (!maySkip(address, error))
         throw new StartRefused(
           `Failed listening on port ${port} (${isSecure ? 'tls' : 'tcp'}), aborting.`,
         );

@@ -1,22 +1,39 @@
 /** CONFIG SET of `bind`, `port` and `tls-port`: opens and closes listening sockets. Connections stay open. */
-import net from 'node:net';
-import { systemErrorText } from '../../persistence/strerror.js';
-import { codeOf } from '../../protocol/thrown.js';
+
+import { MAX_BIND_ADDRESSES } from '../config/parameters/network.js';
 import type { ServerContext } from '../context/context.js';
+import { isName } from '../context/resolver.js';
 import { TLS_REFUSED } from '../tls/tls.js';
+import {
+  type BindAddress,
+  bindAddress,
+  knownBindAddresses,
+  logBindError,
+  maySkip,
+  resolveBindAddresses,
+} from './bind-addresses.js';
 import type { Listener, ListeningAddress, ListeningSocket } from './listener.js';
-import { bindAddress, UNAVAILABLE_ADDRESS_CODES } from './open-ports.js';
 
-interface WantedAddress extends ListeningAddress {
-  readonly text: string;
-  readonly optional: boolean;
-}
-
-/** The address of `localhost`. Other names cannot be used, as resolving them would delay the reply. */
-const LOCAL_HOST = '127.0.0.1';
+type WantedAddress = BindAddress & ListeningAddress;
 
 const NOT_BOUND = 'Failed to bind to specified addresses.';
 const PORT_REFUSED = 'Unable to listen on this port. Check server logs.';
+
+/** Starts the lookups that must complete before CONFIG SET applies these pairs. Null if it needs none. */
+export function lookUpForRebind(
+  { config, network }: ServerContext,
+  listener: Listener,
+  pairs: readonly (readonly [name: string, value: string])[],
+): Promise<unknown> | null {
+  const values = new Map<string | undefined, string>(
+    pairs.map(([name, value]) => [config.nameOf(name), value]),
+  );
+  const rebinds = ['bind', 'port', 'tls-port'].some((name) => values.has(name));
+  if (!rebinds || !listener.followsSettings) return null;
+  const words = values.get('bind')?.split(' ', MAX_BIND_ADDRESSES) ?? config.values.bind;
+  const hasName = words.some((word) => word !== '' && isName(bindAddress(word).host));
+  return hasName ? resolveBindAddresses(words, network.resolver) : null;
+}
 
 /** Rebinds the sockets whenever `bind`, `port` or `tls-port` changes. */
 export function rebindOnChange(context: ServerContext, listener: Listener): void {
@@ -45,17 +62,21 @@ function rebind(
   isConcerned: (one: ListeningAddress) => boolean,
 ): boolean {
   const wanted = wantedAddresses(context).filter(isConcerned);
+  const unresolved = wanted.find(({ error }) => error !== undefined);
+  if (unresolved !== undefined) {
+    logBindError(context.log, unresolved, unresolved.port, unresolved.error);
+    return false;
+  }
   const before = listener.tcpSockets.filter(isConcerned);
   const dropped = before.filter((one) => !wanted.some((other) => same(one, other)));
   for (const one of dropped) listener.unbind(one);
   const opened: ListeningSocket[] = [];
   for (const address of withoutOnce(wanted, listener.tcpSockets)) {
     try {
-      if (!net.isIP(address.host)) throw Object.assign(new Error(), { code: 'ENOTFOUND' });
       opened.push(listener.bind(address));
     } catch (error) {
-      warn(context, address, error);
-      if (address.optional && UNAVAILABLE_ADDRESS_CODES.includes(codeOf(error))) continue;
+      logBindError(context.log, address, address.port, error);
+      if (maySkip(address, error)) continue;
       for (const one of opened) listener.unbind(one);
       for (const one of withoutOnce(before, listener.tcpSockets)) listener.bind(one);
       void listener.threads?.listen();
@@ -72,12 +93,8 @@ function wantedAddresses(context: ServerContext): WantedAddress[] {
     { port, isSecure: false },
     { port: tlsPort, isSecure: true },
   ].filter((one) => one.port !== 0);
-  return ports.flatMap((one) =>
-    bind.map((word) => {
-      const { text, host, optional } = bindAddress(word);
-      return { ...one, text, host: host === 'localhost' ? LOCAL_HOST : host, optional };
-    }),
-  );
+  const addresses = knownBindAddresses(bind, context.network.resolver);
+  return ports.flatMap((one) => addresses.map((address) => ({ ...one, ...address })));
 }
 
 function same(a: ListeningAddress, b: ListeningAddress): boolean {
@@ -95,11 +112,4 @@ function withoutOnce<T extends ListeningAddress>(
     if (index >= 0) left.splice(index, 1);
     return index < 0;
   });
-}
-
-function warn(context: ServerContext, { text, host, port }: WantedAddress, error: unknown): void {
-  const call = net.isIP(host) ? 'bind: ' : '';
-  context.log.warning(
-    `Warning: Could not create server TCP listening socket ${text}:${port}: ${call}${systemErrorText(error)}`,
-  );
 }

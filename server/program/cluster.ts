@@ -2,14 +2,13 @@
 import { basename, dirname } from 'node:path';
 import { FileLock } from '../../persistence/file-lock.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { codeOf } from '../../protocol/thrown.js';
 import type { ServerCluster } from '../cluster/cluster.js';
 import { busPort } from '../cluster/own-settings.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
+import { knownBindAddresses, maySkip } from '../network/bind-addresses.js';
 import type { Listener } from '../network/listener.js';
-import { bindAddress, UNAVAILABLE_ADDRESS_CODES } from '../network/open-ports.js';
 
 const HIGHEST_PORT = 65_535;
 
@@ -42,13 +41,14 @@ export function startCluster(
     );
   }
   cluster.start(clientPorts);
-  for (const word of values.bind) {
-    const { host, optional, text } = bindAddress(word);
+  for (const address of knownBindAddresses(values.bind, context.network.resolver)) {
+    const { host, text } = address;
     try {
+      if (address.error !== undefined) throw address.error;
       if (cluster.bus.listen({ host, port }).listening) continue;
       throw Object.assign(new Error(), { code: 'EADDRINUSE' });
     } catch (error) {
-      if (optional && UNAVAILABLE_ADDRESS_CODES.includes(codeOf(error))) continue;
+      if (maySkip(address, error)) continue;
       const reason = systemErrorText(error);
       context.log.warning(`Could not listen for other nodes at ${text}:${port}: bind: ${reason}`);
       throw new StartRefused(`Failed listening on port ${port} (cluster), aborting.`);

@@ -22,7 +22,7 @@ export function runsInBackground(values: ConfigValues): boolean {
   return values.daemonize && !isSupervised(values);
 }
 
-/** Resolves when this process may exit. If the server is not up, prints the cause and sets the exit code to 1. */
+/** Resolves when this process may exit. Prints the server's warnings. If it is not up, prints the cause and sets the exit code to 1. */
 export async function daemonize(
   options: Pick<LaunchOptions, 'args' | 'config' | 'texts'>,
   clock: Clock,
@@ -51,7 +51,8 @@ export async function daemonize(
   });
   if (child.connected) child.disconnect();
   child.unref();
-  if (failure === null) return;
-  process.stderr.write(`${[...warnings, failure].join('\n')}\n`);
-  process.exitCode = 1;
+  const lines = failure === null ? warnings : [...warnings, failure];
+  // A closed standard error must not turn a successful start into a failure.
+  if (lines.length > 0) process.stderr.on('error', () => {}).write(`${lines.join('\n')}\n`);
+  if (failure !== null) process.exitCode = 1;
 }

@@ -2,19 +2,19 @@
 import { systemErrorText } from '../../persistence/strerror.js';
 import { StartRefused } from '../context/failures.js';
 import { HttpPort } from '../http/http-port.js';
-import { bindAddress } from '../network/open-ports.js';
+import { bindAddress } from '../network/bind-addresses.js';
 import { addressText } from '../network/socket-transport.js';
 import type { Server } from '../server.js';
 
 /** @throws {StartRefused} When the port cannot be opened. */
 export async function openHttpPort(server: Server): Promise<void> {
-  const { config, log } = server.context;
+  const { config, log, network } = server.context;
   const { httpBind, httpPort } = config.values;
   const { host } = bindAddress(httpBind);
   const address = addressText(host, httpPort);
   const port = new HttpPort({ server: () => server, ownsProcess: true });
   try {
-    await port.listener.listen(host, httpPort);
+    await port.listener.listenAtHost(httpBind, httpPort, network.resolver);
   } catch (error) {
     throw new StartRefused(
       `Failed listening on ${address} (http): ${systemErrorText(error)}, aborting.`,

@@ -12,7 +12,10 @@ import type { Server } from '../server.js';
  */
 export async function useIoThreads(server: Server): Promise<void> {
   const { config, log } = server.context;
-  const code = { script: readOwnFile('thread.js'), helper: helperArguments() };
+  const code = {
+    script: readOwnFile('thread.js'),
+    helper: helperArguments('send-back.js', 'sendSocketsBack'),
+  };
   const follow = async (): Promise<void> => {
     const { ioThreads: wanted } = config.values;
     if (wanted === 1 && server.ioThreads === null) return;

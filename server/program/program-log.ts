@@ -4,6 +4,7 @@ import { filePath } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import { Log, type LogRole } from '../log/log.js';
 import { logFile, standardOutput } from '../log/output.js';
+import { openSyslog } from './syslog.js';
 
 /**
  * @param role - Left out for a server, whose role may change.
@@ -27,4 +28,15 @@ export function makeLog(
     log.warning(`The log could not be written for a while: ${messages} messages were lost.`);
   process.on('exit', () => log.flush());
   return log;
+}
+
+/** With `syslog-enabled`, sends the log to syslog too. Problems with that go to `warn`. */
+export function addSyslog(
+  log: Log,
+  settings: ConfigValues,
+  clock: SystemClock,
+  warn: (message: string) => void,
+): void {
+  if (settings.syslogEnabled)
+    log.syslog = openSyslog({ settings, warn, nowMs: () => clock.nowMicros() / 1000 });
 }

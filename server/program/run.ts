@@ -54,7 +54,7 @@ import { provideModuleApi } from './module-api.js';
 import { OomScore } from './oom-score.js';
 import { pidFilePath, removePidFile, writePidFile } from './pid-file.js';
 import { followTitleTemplate } from './process-title.js';
-import { makeLog } from './program-log.js';
+import { addSyslog, makeLog } from './program-log.js';
 import { logProgress } from './progress.js';
 import { isSentinel, makeSentinel, useSentinelDefaults } from './sentinel.js';
 import { answerSupervisor } from './shard-node.js';
@@ -159,6 +159,12 @@ async function serve(
   const clock = new SystemClock();
   const log = makeLog(values, clock, watches ? 'sentinel' : undefined);
   log.onWarning = launch.warn;
+  addSyslog(log, values, clock, (message) => {
+    log.warning(message);
+    // The starting command must show a problem at startup even if the log goes elsewhere.
+    const isHidden = values.logfile !== '' || !log.isEnabled('warning');
+    if (isHidden && log.syslog === null) process.stderr.write(`${message}\n`);
+  });
   config.onChange('loglevel', () => log.updateLevel());
   const crashes = new Crashes(log, values);
   crashes.handleUncaughtErrors();
@@ -245,7 +251,7 @@ function logStart(log: Log, isBare: boolean, readStdin: boolean): void {
 function logModeAndPort(server: Server, log: Log): void {
   const { values } = server.context.config;
   const mode = modeOf(server);
-  const isTerminal = values.logfile === '' && process.stdout.isTTY;
+  const isTerminal = values.logfile === '' && !values.syslogEnabled && process.stdout.isTTY;
   if (isTerminal || values.alwaysShowLogo) {
     log.raw(banner({ port: values.port || values.tlsPort, pid: process.pid, mode }));
   } else {

@@ -1,7 +1,7 @@
 /** The Lua library `redis`, also called `server`: the functions and constants that scripts get from the server. */
 
 import { Destination } from '../../persistence/propagation.js';
-import { untilZero } from '../../protocol/bytes/bytes.js';
+import { fromByteString, untilZero } from '../../protocol/bytes/bytes.js';
 import { UNKNOWN_COMMAND_TO_CHECK } from '../../protocol/refusals/scripts.js';
 import { versionNumber } from '../../protocol/versions.js';
 import { register } from '../../scripting/auxiliary/arguments.js';
@@ -90,7 +90,7 @@ export function makeLogFunction(log: LogWriter): NativeBody {
       if (word !== undefined) words.push(word);
     }
     // With line breaks, a script could forge lines of the log.
-    log[level](words.join(' ').replace(/[\r\n]/g, ' '));
+    log[level](fromByteString(words.join(' ')).replace(/[\r\n]/g, ' '));
     return 0;
   };
 }

@@ -9,6 +9,7 @@ import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import { configurationLines, readDirective } from '../../replication/sentinel/configuration.js';
 import type { EventLevel, InstanceAddress, SentinelHost } from '../../replication/sentinel/host.js';
 import type { InstanceLink, LinkKind } from '../../replication/sentinel/link.js';
+import { nameResolved } from '../../replication/sentinel/resolution.js';
 import { Sentinel } from '../../replication/sentinel/sentinel.js';
 import type { Acl } from '../acl/acl.js';
 import type { SentinelDirective } from '../config/file.js';
@@ -17,7 +18,7 @@ import { rewriteConfigFile } from '../config/rewrite.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import { SentinelLinks } from './links.js';
-import { Resolver } from './resolver.js';
+import { SentinelNames } from './names.js';
 import { SentinelScripts } from './scripts.js';
 
 /** Each tick has a random frequency from this up to twice as much. */
@@ -32,7 +33,7 @@ export interface SentinelParts {
 }
 
 export class SentinelService implements SentinelHost {
-  readonly resolver: Resolver;
+  readonly names: SentinelNames;
   readonly scripts: SentinelScripts;
   private readonly context: ServerContext;
   private readonly parts: SentinelParts;
@@ -44,7 +45,10 @@ export class SentinelService implements SentinelHost {
     this.context = context;
     this.parts = parts;
     this.logic = new Sentinel(this);
-    this.resolver = new Resolver(context.clock);
+    this.names = new SentinelNames(context, (...change) => {
+      if (this.timer !== null)
+        context.background.run(() => nameResolved(this.sentinel.state, ...change));
+    });
     this.links = new SentinelLinks(context, {
       received: (link, channel, value) => this.received(link, channel, value),
       closed: (link, channel) => this.sentinel.closed(link, channel),
@@ -84,6 +88,8 @@ export class SentinelService implements SentinelHost {
     this.sentinel.start();
     const delayMs = () => 1000 / (MIN_HZ + this.randomInt(MIN_HZ));
     this.timer = clock.every(delayMs, () => this.context.background.run(() => this.tick()));
+    for (const primary of state.primaries.values())
+      for (const { address } of primary.instances) this.resolve(address.host);
     shutdown.subject = 'Sentinel';
   }
 
@@ -94,6 +100,7 @@ export class SentinelService implements SentinelHost {
 
   stop(): void {
     this.timer?.cancel();
+    this.timer = null;
     this.links.closeAll();
   }
 
@@ -130,7 +137,13 @@ export class SentinelService implements SentinelHost {
   resolve(host: string): string | undefined {
     if (isIP(host) > 0) return host;
     const mayBeName = this.logic.state.settings.resolveHostnames && /^[\w.-]+$/.test(host);
-    return mayBeName ? this.resolver.ipOf(host) : undefined;
+    if (!mayBeName) return undefined;
+    // Lookups begin with `start`, because the logic acts on their answers.
+    return this.timer === null ? '' : this.names.ipOf(host);
+  }
+
+  isResolving(host: string): boolean {
+    return this.names.isResolving(host);
   }
 
   save(): boolean {

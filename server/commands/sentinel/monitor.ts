@@ -1,11 +1,11 @@
 /** SENTINEL MONITOR, REMOVE, RESET and FAILOVER: change which primaries are monitored, and where they are. */
-import { isIP } from 'node:net';
 import { command } from '../../../datatypes/command/command.js';
 import { globMatch } from '../../../protocol/bytes/bytes.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import {
   FAILOVER_RUNNING,
   FAILOVER_UNSUPPORTED,
+  FILE_NOT_SAVED,
   INVALID_PORT,
   INVALID_QUORUM,
   NO_GOOD_REPLICA,
@@ -18,6 +18,7 @@ import { integer, pattern, text, word } from '../../../protocol/spec.js';
 import type { SentinelFailoverRefusal } from '../../../replication/sentinel/sentinel.js';
 import { PEER_BYTES } from '../../keyspace/heap-owner.js';
 import type { ServerCall } from '../../server.js';
+import { afterLookup } from '../after-lookup.js';
 import {
   ADMIN,
   PRIMARY_NAME,
@@ -45,36 +46,17 @@ export const monitor = command(
     const service = serviceOf(call);
     const ip = service.resolve(host);
     if (ip === undefined) throw UNKNOWN_HOST;
-    const begin = () => {
+    const begin = (found: string): void => {
+      if (found === '') throw UNKNOWN_HOST;
       const reason = service.sentinel.monitor(name, host, port, quorum);
       if (reason !== undefined) throw notMonitored(reason);
-      saveAndReply(call);
+      if (!service.save()) throw FILE_NOT_SAVED;
     };
-    if (isIP(host) > 0 || ip !== '') begin();
-    else afterLookup(call, service.resolver.resolve(host), begin);
+    if (ip === '') return afterLookup(call, service.names.resolve(host), begin);
+    begin(ip);
+    call.reply.ok();
   },
 );
-
-/** Blocks the client during the DNS lookup. */
-function afterLookup(
-  { client, server }: ServerCall,
-  lookup: Promise<string>,
-  begin: () => void,
-): void {
-  client.blocked = true;
-  void lookup.then((ip) => {
-    client.blocked = false;
-    server.turns.runFor(client, () => {
-      try {
-        if (ip === '') throw UNKNOWN_HOST;
-        begin();
-      } catch (error) {
-        server.clients.reply.error(error as Refusal);
-      }
-    });
-    client.transport?.resumeRequests();
-  });
-}
 
 export const remove = command(
   {

@@ -82,10 +82,11 @@ export const general = {
     alias: 'lua-enable-deprecated-api',
   }),
 
+  'syslog-enabled': bool(false, { immutable: true }),
+  'syslog-ident': text('valkey', { immutable: true }),
+  'syslog-facility': oneOf(FACILITIES, 'local0', { immutable: true }),
+
   ...withoutEffect({
-    'syslog-enabled': bool(false, { immutable: true }),
-    'syslog-ident': text('valkey', { immutable: true }),
-    'syslog-facility': oneOf(FACILITIES, 'local0', { immutable: true }),
     'locale-collate': text('', {}, localeName),
     'crash-memcheck-enabled': bool(true),
     'ignore-warnings': text(''),

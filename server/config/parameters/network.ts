@@ -17,9 +17,11 @@ const MEBIBYTE = 1024 * 1024;
 const NO_RDMA = 'No RDMA building support.';
 const noRdma = (port: number) => (port === 0 ? undefined : NO_RDMA);
 
+export const MAX_BIND_ADDRESSES = 16;
+
 export const network = {
   port: integer(0, 65535, 6379),
-  bind: addresses('* -::*', 16),
+  bind: addresses('* -::*', MAX_BIND_ADDRESSES),
   'bind-source-addr': optionalText(),
   'protected-mode': bool(true),
   'tcp-backlog': integer(0, INT_MAX, 511, { immutable: true }),

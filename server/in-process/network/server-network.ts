@@ -7,6 +7,7 @@ import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Endpoint } from '../../context/listen.js';
 import type { Network } from '../../context/network.js';
+import type { Resolver } from '../../context/resolver.js';
 import type { Handshake } from '../../tls/acceptor.js';
 import type { Tls } from '../../tls/tls.js';
 import { noEffect } from '../connection/engine-connection.js';
@@ -32,6 +33,10 @@ export class ServerNetwork implements Network {
 
   get tls(): Tls {
     return this.system.tls;
+  }
+
+  get resolver(): Resolver {
+    return this.system.resolver;
   }
 
   /** On its own host in the local network, a server listens in memory only. */

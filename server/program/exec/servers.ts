@@ -4,7 +4,7 @@ import { byteString } from '../../../protocol/bytes/bytes.js';
 import { warnOfUnusedSettings } from '../../config/startup-checks.js';
 import { restore } from '../../in-process/restore.js';
 import type { ValkeyServer } from '../../index.js';
-import { bindAddress } from '../../network/open-ports.js';
+import { bindAddress } from '../../network/bind-addresses.js';
 import { Deployment } from '../../project/deployment.js';
 import { type Address, formatAddress, hostKey } from '../../redirect/address.js';
 import { optionalLogins } from '../../redirect/variables.js';
@@ -23,6 +23,7 @@ const NOT_APPLIED = [
   'oom-score-adj',
   'pidfile',
   'supervised',
+  'syslog-enabled',
 ] as const;
 
 export interface RunningServer {

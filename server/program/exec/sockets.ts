@@ -7,7 +7,8 @@ import { codeOf } from '../../../protocol/thrown.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { bindHandle } from '../../context/listen.js';
 import type { ValkeyServer } from '../../index.js';
-import { openUnixSocket, UNAVAILABLE_ADDRESS_CODES } from '../../network/open-ports.js';
+import { UNAVAILABLE_ADDRESS_CODES } from '../../network/bind-addresses.js';
+import { openUnixSocket } from '../../network/open-ports.js';
 import { type Address, addressKey, isLocalhost, realPath } from '../../redirect/address.js';
 
 const IPV6_LOOPBACK = '::1';

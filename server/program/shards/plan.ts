@@ -5,11 +5,14 @@ import { devNull, networkInterfaces } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
 import type { NodePorts } from '../../../cluster/packet.js';
 import { isSpecialFile } from '../../../persistence/special-file.js';
+import { systemErrorText } from '../../../persistence/strerror.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { busPort, ownPorts } from '../../cluster/own-settings.js';
 import type { Config } from '../../config/config.js';
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues, ParameterName } from '../../config/parameters/table.js';
+import type { Resolver } from '../../context/resolver.js';
+import { resolveBindAddresses } from '../../network/bind-addresses.js';
 import { directoryOfNode, NODE_PORTS, settingsOfNode } from '../../startup/nodes.js';
 import { type ShardOptions, ShardsRefused } from './options.js';
 
@@ -46,9 +49,14 @@ const SHARED_FILES: readonly ParameterName[] = [
  * The nodes have ports from the configured one up, and share `maxmemory`. With TLS alone, `config` gets `tls-cluster`
  * and `tls-replication`.
  *
+ * @param bound - The result of `boundIp`.
  * @throws {ShardsRefused} When a setting does not fit several nodes.
  */
-export function planNodes(config: Config, options: ShardOptions): readonly PlannedNode[] {
+export function planNodes(
+  config: Config,
+  options: ShardOptions,
+  bound: string | undefined,
+): readonly PlannedNode[] {
   const { values } = config;
   if (values.unixsocket !== '') throw new ShardsRefused('Several nodes cannot share a unixsocket');
   if (values.replicaof !== '') throw new ShardsRefused('replicaof is not allowed with --shards');
@@ -67,7 +75,7 @@ export function planNodes(config: Config, options: ShardOptions): readonly Plann
     config.override('tls-replication', 'yes');
   }
   const count = options.shards * (1 + options.replicas);
-  const nodes = Array.from({ length: count }, (_, i) => planNode(config, options, i));
+  const nodes = Array.from({ length: count }, (_, i) => planNode(config, options, i, bound));
   const used = nodes.flatMap(({ ports }) => Object.values(ports)).filter((port) => port > 0);
   if (values.httpPort !== 0) used.push(...nodes.map((_, i) => values.httpPort + i));
   const highest = Math.max(...used);
@@ -81,11 +89,18 @@ export function planNodes(config: Config, options: ShardOptions): readonly Plann
   return nodes;
 }
 
-function planNode(config: Config, options: ShardOptions, index: number): PlannedNode {
+function planNode(
+  config: Config,
+  options: ShardOptions,
+  index: number,
+  bound: string | undefined,
+): PlannedNode {
   const { values } = config;
   const folder = directoryOfNode(config, 'shard', index);
   const nodesFile = nodesFileIn(folder, config.path('cluster-config-file'));
   const settings = ownSettings(config, options, index);
+  // Nodes that have joined others keep the address under which these know them.
+  if (options.join === null) settings.set('cluster-announce-ip', announcedIp(values, bound));
   if (nodesFile !== resolve(folder, config.path('cluster-config-file'))) {
     settings.set('cluster-config-file', basename(nodesFile));
   }
@@ -116,11 +131,7 @@ function nodesFileIn(folder: string, name: string): string {
     : join(folder, basename(name));
 }
 
-function ownSettings(
-  config: Config,
-  { join: target, replicas, shards }: ShardOptions,
-  index: number,
-) {
+function ownSettings(config: Config, { replicas, shards }: ShardOptions, index: number) {
   const { values } = config;
   const folder = directoryOfNode(config, 'shard', index);
   const count = shards * (1 + replicas);
@@ -133,8 +144,6 @@ function ownSettings(
     }
   }
   if (values.port === 0) settings.set('tls-cluster', 'yes').set('tls-replication', 'yes');
-  // Nodes that have joined others keep the address under which these know them.
-  if (target === null) settings.set('cluster-announce-ip', announcedIp(values));
   // A primary need not wait for more replicas than it has.
   if (values.replDisklessSyncMaxReplicas === 0) {
     settings.set('repl-diskless-sync-max-replicas', replicas);
@@ -146,17 +155,31 @@ function ownSettings(
 }
 
 /** The address that all nodes listen at, if the settings name one: else they listen at all. */
-export function boundIp({ bind }: ConfigValues): string | undefined {
-  return bind.find((word) => isIP(word) !== 0 && word !== '0.0.0.0' && word !== '::');
+export async function boundIp(
+  { bind }: ConfigValues,
+  resolver: Resolver,
+): Promise<string | undefined> {
+  const isSpecific = (host: string): boolean =>
+    isIP(host) !== 0 && host !== '0.0.0.0' && host !== '::';
+  const listed = bind.find(isSpecific);
+  if (listed !== undefined) return listed;
+  const addresses = await resolveBindAddresses(bind, resolver);
+  const failed = addresses.find(({ error }) => error !== undefined);
+  if (failed !== undefined)
+    throw new ShardsRefused(
+      `Cannot resolve ${failed.text} in bind: ${systemErrorText(failed.error)}`,
+    );
+  if (addresses.some(({ host }) => host === '0.0.0.0')) return undefined;
+  return addresses.find(({ host, optional }) => !optional && isSpecific(host))?.host;
 }
 
 /**
  * The address of this machine for clients and other nodes. While protected mode lets in only clients of this machine, it
  * is the loopback address.
  */
-export function announcedIp(values: ConfigValues): string {
+export function announcedIp(values: ConfigValues, bound: string | undefined): string {
   const { clusterAnnounceIp, protectedMode, requirepass } = values;
-  const known = clusterAnnounceIp || boundIp(values);
+  const known = clusterAnnounceIp || bound;
   if (known !== undefined) return known;
   if (protectedMode && requirepass === '') return LOOPBACK_ADDRESS;
   try {

@@ -14,6 +14,7 @@ import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../..
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
 import { PROGRAM_PATH } from '../../context/own-program.js';
+import { Resolver } from '../../context/resolver.js';
 import { VERSION } from '../../context/version.js';
 import { useContainerDefaults } from '../container.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
@@ -21,7 +22,7 @@ import { HealthSocket } from '../health-socket.js';
 import { configSources, type Launch } from '../launch.js';
 import { pidFilePath, removePidFile, writePidFile } from '../pid-file.js';
 import { nameProcess } from '../process-title.js';
-import { makeLog } from '../program-log.js';
+import { addSyslog, makeLog } from '../program-log.js';
 import { Systemd } from '../systemd.js';
 import { haveRun, savedStateOf, selfIn, updateAddresses, writeFirstState } from './folders.js';
 import { NodeProcess } from './node-process.js';
@@ -50,10 +51,13 @@ function outputFor(values: ConfigValues, clock: SystemClock, launch: Launch): Ou
     stream.on('error', () => {});
     return (text: string) => {
       if (isLogged) log[level](text);
+      else if (log.isEnabled(level)) log.syslog?.write(level, text);
       if (isPrinted) stream.write(`${text}\n`);
       if (level === 'warning') launch.warn(text);
     };
   };
+  if (launch.isChild || !runsInBackground(values))
+    addSyslog(log, values, clock, writer('warning', process.stderr));
   return {
     notice: writer('notice', process.stdout),
     warning: writer('warning', process.stdout),
@@ -73,12 +77,13 @@ export async function runShards(args: readonly string[], launch: Launch): Promis
     const { shardLines } = loadConfiguration(config, args.map(byteString), sources);
     output = outputFor(config.values, clock, launch);
     const options = readShardOptions(shardLines);
-    const plans = planNodes(config, options);
+    const bound = await boundIp(config.values, new Resolver(output.warning));
+    const plans = planNodes(config, options, bound);
     const isNew = !haveRun(plans, config, options, output.warning);
     if (runsInBackground(config.values) && !launch.isChild) {
       return await daemonize({ args, config, texts: launch.texts }, clock);
     }
-    await supervise({ clock, args, config, isNew, launch, options, output, plans });
+    await supervise({ bound, clock, args, config, isNew, launch, options, output, plans });
   } catch (error) {
     const known = [ShardsRefused, FatalConfigError, UnreadableConfigFile];
     if (!known.some((kind) => error instanceof kind)) throw error;
@@ -91,6 +96,8 @@ export async function runShards(args: readonly string[], launch: Launch): Promis
 }
 
 interface Start {
+  /** The result of `boundIp`. */
+  readonly bound: string | undefined;
   readonly clock: SystemClock;
   readonly args: readonly string[];
   readonly config: Config;
@@ -134,17 +141,17 @@ async function supervise(start: Start): Promise<void> {
 
 /** Writes or updates the nodes' files. Returns the node that they have yet to meet. */
 async function prepareFolders(start: Start): Promise<JoinTarget | null> {
-  const { config, isNew, options, output, plans } = start;
+  const { bound, config, isNew, options, output, plans } = start;
   const { values } = config;
   const { join } = options;
   if (isNew) {
     const target = join && (await reach(join, values));
-    await refuseTakenPorts(plans, values);
-    const ip = values.clusterAnnounceIp || target?.ownIp || announcedIp(values);
+    await refuseTakenPorts(plans, bound);
+    const ip = values.clusterAnnounceIp || target?.ownIp || announcedIp(values, bound);
     writeFirstState(plans, options, ip);
     return target;
   }
-  if (updateAddresses(plans, config, join === null ? announcedIp(values) : null)) {
+  if (updateAddresses(plans, config, join === null ? announcedIp(values, bound) : null)) {
     output.notice('The addresses of the nodes have changed: their nodes.conf files were updated.');
   }
   if (join === null) return null;
@@ -161,11 +168,11 @@ async function prepareFolders(start: Start): Promise<JoinTarget | null> {
 /** A first start that cannot succeed leaves no folders, so the next one is free to ask for something else. */
 async function refuseTakenPorts(
   plans: readonly PlannedNode[],
-  values: ConfigValues,
+  bound: string | undefined,
 ): Promise<void> {
   const ports = plans.flatMap((plan) => Object.values(plan.ports)).filter((port) => port > 0);
   for (const port of ports) {
-    const probe = net.createServer().listen(port, boundIp(values) ?? '127.0.0.1');
+    const probe = net.createServer().listen(port, bound ?? '127.0.0.1');
     try {
       await once(probe, 'listening');
       await once(probe.close(), 'close');

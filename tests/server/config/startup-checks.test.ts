@@ -50,12 +50,12 @@ t.test('the limit of open files is a number', async (t) => {
 
 t.test('parameters without effect are logged as a warning when they are set', async (t) => {
   const [config, log] = [new Config(), startLog()];
-  config.load('syslog-enabled', ['yes']);
+  config.load('use-exit-on-panic', ['yes']);
   config.load('timeout', ['5']);
   config.load('save', ['']);
   warnOfUnusedSettings(config, log);
   t.strictSame(log.warnings, [
-    "The parameter 'syslog-enabled' is set, but nothing in this server depends on it yet.",
+    "The parameter 'use-exit-on-panic' is set, but nothing in this server depends on it yet.",
   ]);
 });
 
