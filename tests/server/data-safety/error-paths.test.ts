@@ -1,6 +1,7 @@
 /** An error path does all of its work: every copy of the data is mended, and nothing is retried in a tight loop. */
 import t from 'tap';
 import { OutOfMemoryError } from '../../../datatypes/store/page-reserve.js';
+import { SlotImport } from '../../../server/cluster/slot-migration/import.js';
 import { slowTest } from '../../helpers/slow.js';
 import { PORT } from '../../simulation/machine.js';
 import { ask, differenceBetween, idOf, Scene } from './scene.js';
@@ -135,3 +136,39 @@ slowTest(
     t.equal(differenceBetween(target, replica), null);
   },
 );
+
+slowTest(
+  'a slot migration ends if the target sends ACKs but never confirms the snapshot',
+  async (t) => {
+    const scene = new Scene(t);
+    const [source, target] = await scene.cluster(2, 2);
+    t.capture(SlotImport.prototype, 'received');
+    await ask(
+      source,
+      `cluster migrateslots slotsrange 0 9 node ${await ask(target, 'cluster myid')}`,
+    );
+    const jobOf = async (node) => JSON.stringify(await ask(node, 'cluster getslotmigrations'));
+    await scene.timeline.advance(55_000);
+    t.match(await jobOf(source), /replicating/);
+    await scene.timeline.advance(10_000);
+    t.match(
+      await jobOf(source),
+      /failed.*Timed out waiting for the target to confirm the snapshot/,
+    );
+    t.match(await jobOf(target), /failed/);
+  },
+);
+
+slowTest('CLUSTER INFO counts the links that replace broken ones', async (t) => {
+  const scene = new Scene(t);
+  const [node, other] = await scene.cluster(2, 2);
+  const id = await ask(other, 'cluster myid');
+  await scene.timeline.advance(10_000);
+  t.match(await ask(node, 'config resetstat', 'cluster info'), /inbound:0\r\n.*outbound:0\r/);
+  await ask(node, `debug clusterlink kill to ${id}`);
+  await scene.timeline.advance(10_000);
+  t.match(await ask(node, 'cluster info'), /inbound:0\r\n.*outbound:1\r/);
+  await ask(node, `debug clusterlink kill from ${id}`);
+  await scene.timeline.advance(10_000);
+  t.match(await ask(node, 'cluster info'), /links_established_inbound:1\r\n.*outbound:1\r/);
+});
