@@ -128,7 +128,8 @@ class Syslog implements LevelSink {
 /** A `WriteNow`. Where possible it bypasses the stream, whose queue would be lost when the process exits. */
 function writeToPipe(pipe: Writable | null, bytes: Uint8Array): number {
   if (!pipe?.writable) throw new Error('The pipe is closed');
-  const descriptor = descriptorOf(pipe as Socket);
+  // Deno reports a descriptor that `writeSync` rejects.
+  const descriptor = process.versions.deno ? -1 : descriptorOf(pipe as Socket);
   if (descriptor >= 0) return writeSync(descriptor, bytes);
   if (pipe.writableNeedDrain)
     throw Object.assign(new Error('The pipe is full'), { code: 'EAGAIN' });
