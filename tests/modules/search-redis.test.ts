@@ -85,6 +85,9 @@ t.test('replies in RESP2 and RESP3', async (t) => {
   const request =
     'FT.SEARCH i hat WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY title RETURN 1 price';
   t.strictSame(await run(request), [1, 'c', '6', '$sun hat', ['price', '80']]);
+  const sortKey = async (rest) =>
+    (await run(`FT.SEARCH i hat WITHSORTKEYS SORTBY price ${rest}`))[2];
+  t.strictSame([await sortKey(''), await sortKey('RETURN 1 price')], ['$80', '#80']);
   const client = new ExactClient(server);
   client.ask('HELLO', '3');
   const ask = (line) =>
@@ -119,6 +122,7 @@ t.test('errors have the texts that libraries match, or name what is left out', a
     'FT.SEARCH i @kind:{$k}': /No such parameter `k`/,
     'FT.AGGREGATE i * GROUPBY 1 @kind FILTER @price': /`price` not loaded/,
     [`FT.SEARCH i ${'('.repeat(990)}`]: /too complex/,
+    'FT.SEARCH i rain"coat DIALECT 2': /Missing closing quote/,
     'FT.HYBRID i': /FT.HYBRID is not supported by valkey-ts/,
     'FT.CREATE x SCHEMA a GEOSHAPE': /GEOSHAPE is not supported by/,
     'FT.CREATE x LANGUAGE german SCHEMA a TEXT': /`german` is not supported by/,
@@ -209,6 +213,35 @@ t.test('reducers, expressions and LOAD', async (t) => {
   })) {
     t.equal((await run(`FT.AGGREGATE i coat APPLY '${expression}' AS r`))[1].at(-1), expected);
   }
+});
+
+t.test('SORTBY keeps 10 rows, unless the request asks for another number', async (t) => {
+  const { run } = await start(t, ['FT.CREATE i SCHEMA n NUMERIC']);
+  for (let n = 0; n < 14; n++) await run(`HSET ${n} n ${n}`);
+  for (const [stages, count] of Object.entries({
+    'SORTBY 1 @n': 10,
+    'LIMIT 0 13 GROUPBY 1 @n SORTBY 1 @n': 10,
+    'SORTBY 1 @n MAX 12': 12,
+    'SORTBY 1 @n FILTER @n>0 LIMIT 1 11': 11,
+    'SORTBY 1 @n GROUPBY 1 @n': 14,
+  })) {
+    t.equal((await run(`FT.AGGREGATE i * ${stages}`)).length - 1, count, stages);
+  }
+});
+
+t.test('a key with an invalid field is not a document', async (t) => {
+  const create =
+    'FT.CREATE i ON JSON SCHEMA $.n NUMERIC $.at GEO $.x NUMERIC NOINDEX $.v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2';
+  const { keys, run } = await start(t, [create]);
+  for (const invalid of ['"n":true', '"at":"here"', '"v":[1]', '"v":[1,"2"]', '"v":[1,[2]]']) {
+    await run('JSON.SET k $ {"n":null,"v":null,"x":"text"}');
+    t.equal(await keys('*'), 'k');
+    await run(`JSON.SET k $ {${invalid}}`);
+    t.equal(await keys('*'), '', invalid);
+  }
+  for (const line of ['FT.DROPINDEX i DD', create]) await run(line);
+  await run(`EVAL 'redis.call("FT.DROPINDEX", "i", "DD")' 0`);
+  t.equal(await run('EXISTS k'), 1);
 });
 
 t.test('a cursor ends when it is read, deleted or idle', async (t) => {
@@ -392,19 +425,42 @@ t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
     '2 ^ 62': '4611686018427387904',
     '2 ^ 64': '1.84467440737e+19',
     'format("%s", 0.1 + 0.2)': '0.3',
-    'strlen("größe")': '5',
+    'strlen("größe")': '7',
     'UPPER("évora")': 'ÉVORA',
     'lower("ÖL")': 'öl',
-    'substr("東京都庁", 1, 2)': '京都',
-    'substr("größe", -3, -1)': 'öße',
-    'substr("größe", 1, -2)': 'rö',
-    'contains("öl", "")': '3',
-    'parsetime("1970-01-02T00:00:00Z")': '86400',
+    'substr("東京都庁", 3, 6)': '京都',
+    'substr("größe", -5, -1)': 'öß',
+    'substr("größe", 1, -3)': 'rö',
+    'contains("öl", "")': '4',
+    'parsetime("1970-01-02T00:00:00Z", "%FT%TZ")': '86400',
+    'parsetime("1970-02", "%Y-%m")': '2592000',
+    'substr("pear", -5, 2)': '',
+    '7 / 0': 'nan',
+    '"" + 2': '2',
+    '"" == 0': '1',
+    '"pear" == 0': '0',
+    '"pear" && !""': '1',
+    '!"pear" || "false" || "0"': '0',
+    'floor("pear")': 'nan',
+    'upper(7)': null,
+    'year(-7)': null,
+    'timefmt(7, "")': null,
     'split(" a, b c ,,d")': ['a', 'b c', 'd'],
     'split("«a»、«ü»", "、", "«»")': ['a', 'ü'],
   })) {
     t.strictSame(await applied(expression), expected, expression);
   }
+  for (const [expression, error] of Object.entries({
+    '@kind * 2': /Could not convert/,
+    '@kind < 2': /Could not convert/,
+    'strlen(@price)': /expected a string/,
+    'contains("7", 7)': /expected a string/,
+    'concat("a", "b")': /concat is unknown/,
+    'parsetime("1970")': /at least 2 arguments/,
+  })) {
+    await t.rejects(applied(expression), error, expression);
+  }
+  t.strictSame(await run('FT.AGGREGATE i * LOAD 1 color FILTER @color'), [1, ['color', 'red']]);
   t.strictSame(await applied('matched_terms()', '(hat | coa*) rain'), ['rain', 'coat']);
   t.equal((await applied('matched_terms(1)', 'coat rain')).length, 1);
   const facets = 'APPLY split(@kind) AS k GROUPBY 1 @k REDUCE SUM 1 @price AS n SORTBY 1 @k';

@@ -4,7 +4,7 @@ import type { HeapGuard } from '../../../datatypes/heap.js';
 import { explained, failure, isBlank } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { BinaryOperator, ExpressionFunction, OperatorTable } from './functions.js';
-import { isTrue, type RowValue } from './values.js';
+import type { RowValue } from './values.js';
 
 export type Expression = (values: readonly RowValue[]) => RowValue;
 
@@ -16,6 +16,7 @@ export interface ExpressionContext {
   readonly maxBytes: number;
   readonly heap: HeapGuard;
   readonly operators: OperatorTable;
+  readonly isTrue: (value: RowValue) => boolean;
   readonly functions: Pick<ReadonlyMap<string, ExpressionFunction>, 'get'>;
 }
 
@@ -106,6 +107,7 @@ class ExpressionParser {
   private primary(): Expression {
     if (this.accept('!')) {
       const operand = this.operand();
+      const { isTrue } = this.context;
       return (values) => Number(!isTrue(operand(values)));
     }
     if (this.accept('(')) {

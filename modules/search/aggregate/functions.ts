@@ -112,7 +112,7 @@ function substring([value, offsetValue, lengthValue]: readonly RowValue[]): RowV
   return -offset > text.length ? '' : text.slice(offset).slice(0, length);
 }
 
-export function occurrences(text: string, part: string): number {
+function occurrences(text: string, part: string): number {
   if (part === '') return text.length + 1;
   let count = 0;
   for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++;
@@ -151,7 +151,7 @@ export const FUNCTIONS: ReadonlyMap<string, ExpressionFunction> = new Map(
     concat: ofTexts(0, MAX_CONCATENATED, concatenated),
     substr: { minArguments: 3, maxArguments: 3, run: substring },
     timefmt: { minArguments: 1, maxArguments: 2, growth: 256, run: timeText },
-    parsetime: { ...ofTexts(2, 2, parseTime), growth: 64 },
+    parsetime: { ...ofTexts(2, 2, (text, format) => parseTime(text, format, 1)), growth: 64 },
     year: ofDate((date) => date.getUTCFullYear()),
     monthofyear: ofDate((date) => date.getUTCMonth()),
     dayofmonth: ofDate((date) => date.getUTCDate()),

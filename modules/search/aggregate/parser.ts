@@ -19,6 +19,7 @@ import { compile, type Expression, type ExpressionContext } from './expression.j
 import { FUNCTIONS, OPERATORS, type OperatorTable } from './functions.js';
 import { REDUCERS } from './reducers.js';
 import type { AggregateStage, Reduction, SortKey } from './stages.js';
+import { isTrue } from './values.js';
 
 /** A field of a hash, or a JSON path, that is not in the schema. */
 interface StoredValue {
@@ -32,6 +33,8 @@ export interface RowColumn {
   readonly source: Field | StoredValue | 'key' | 'distance' | 'score' | 'words' | null;
   /** Whether replies have it. */
   readonly isShown: boolean;
+  /** Whether they also have it where it is nil. */
+  readonly showsNil?: boolean;
   /** Set if it is only for replies, where it replaces the column of its name: the JSON that stages have the first value of. */
   readonly shownForm?: ValueForm;
 }
@@ -51,7 +54,7 @@ export interface AggregatePlan {
 
 const KEY_NAME = '__key';
 /** Without MAX, SORTBY keeps so many rows, as in valkey-search. */
-const DEFAULT_SORT_MAX = 10;
+export const DEFAULT_SORT_MAX = 10;
 const MAX_STAGES = 1000;
 
 /** @param given - The words after the name of the index. */
@@ -61,6 +64,7 @@ export function parseAggregate(scope: QueryScope, given: readonly string[]): Agg
 
 export class AggregateParser implements ExpressionContext {
   readonly operators: OperatorTable = OPERATORS;
+  readonly isTrue: ExpressionContext['isTrue'] = isTrue;
   readonly functions: ExpressionContext['functions'] = FUNCTIONS;
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
@@ -216,7 +220,8 @@ export class AggregateParser implements ExpressionContext {
     if (words.accept('SORTBY')) return optionValue('SORTBY', () => this.readSort());
     if (words.accept('GROUPBY')) return optionValue('GROUPBY', () => this.readGroup());
     if (!words.accept('FILTER')) return null;
-    const expression = optionValue('FILTER', () => this.expression(words.next()));
+    const condition = optionValue('FILTER', () => this.expression(words.next()));
+    const expression: Expression = (values) => Number(this.isTrue(condition(values)));
     return { kind: 'filter', expression, cost: this.cost };
   }
 

@@ -110,9 +110,9 @@ export function shownValues(
   for (let i = 0; i < fields.length; i += 2) {
     pairs.set(fields[i] as string, fields[i + 1] as string);
   }
-  for (const [i, { isShown, name }] of columns.entries()) {
+  for (const [i, { isShown, name, showsNil }] of columns.entries()) {
     const value = values[i];
-    if (isShown && value !== undefined) pairs.set(name, value);
+    if (isShown && (value !== undefined || showsNil)) pairs.set(name, value);
   }
   return pairs;
 }

@@ -3,7 +3,7 @@ import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
 import type { Expression } from './expression.js';
 import type { Reducer } from './reducers.js';
-import { compare, isTrue, type RowValue } from './values.js';
+import { compare, type RowValue } from './values.js';
 
 /** Plain data. */
 export interface AggregateRow {
@@ -67,7 +67,7 @@ export class Evaluation implements RunningStage {
     for (const row of rows) {
       const value = stage.expression(row.values);
       if (stage.kind === 'apply') row.values[stage.column] = value;
-      if (stage.kind === 'apply' || isTrue(value)) kept.push(row);
+      if (stage.kind === 'apply' || value === 1) kept.push(row);
       budget.copied(row.values);
       if (budget.shouldYield(stage.cost)) yield;
     }

@@ -1,12 +1,23 @@
 /** Reads the fields of documents from their keys: hashes, or values of the JSON module. */
+
 import { HashValue } from '../../../datatypes/hash/value.js';
 import { NEVER, Type, type ValueView } from '../../../datatypes/store/entry.js';
+import { fewNumbers } from '../../../protocol/bytes/byte-views.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { parseUsualDecimal } from '../../../protocol/bytes/doubles.js';
 import { JSON_TYPE } from '../../json/format.js';
 import { Selection } from '../../json/path/walker.js';
 import { Children } from '../../json/tree/children.js';
 import { rootOf } from '../../json/tree/document.js';
-import { isArray, isString, type Node } from '../../json/tree/nodes.js';
+import {
+  isArray,
+  isContainer,
+  isString,
+  kindOf,
+  type Node,
+  nodeEnd,
+  textStart,
+} from '../../json/tree/nodes.js';
 import { contentsOf } from '../../json/tree/strings.js';
 import { JsonWriter } from '../../json/tree/writer.js';
 import { type Workspace, workspaceOf } from '../../json/workspace.js';
@@ -226,11 +237,31 @@ export class JsonDocumentReader implements DocumentReader {
   }
 
   vectors(identifier: string, dimensions: number, isList: boolean): Uint8Array[] {
-    const matches = isList ? this.select(identifier) : [];
-    const texts = matches.some(isArray)
-      ? matches.map((node) => this.json(node)).filter((text) => text !== 'null')
-      : [this.value(identifier) ?? []].flat();
-    return texts.map((text) => this.vectorOf(text, dimensions));
+    const matches = this.select(identifier);
+    const nodes = isList ? matches.filter((node) => kindOf(node) !== 'null') : matches;
+    if (nodes.length === 0) return [];
+    if (!nodes.some(isArray) || (!isList && nodes.length > 1))
+      return [this.vectorOf(this.value(identifier) as string, dimensions)];
+    return nodes.map((node) =>
+      isArray(node) ? this.vectorIn(node, dimensions) : this.vectorOf(this.json(node), dimensions),
+    );
+  }
+
+  /** Parses the numbers of an array where they are stored. */
+  private vectorIn(array: Node, dimensions: number): Uint8Array {
+    const { blocks } = this.workspace;
+    if (blocks.countOf(array) !== dimensions) return NO_VECTOR;
+    this.keyspace.heap.reserve(BYTES_PER_VECTOR);
+    const floats = fewNumbers(Float32Array, dimensions);
+    for (const element = new Children(blocks, array); element.next(); ) {
+      if (isContainer(element)) return NO_VECTOR;
+      const { at, bytes } = element;
+      let number = parseUsualDecimal(bytes, textStart(bytes, at), nodeEnd(bytes, at));
+      if (Number.isNaN(number)) number = parseNumber(this.json(element));
+      if (Number.isNaN(number)) return NO_VECTOR;
+      floats[element.index] = number;
+    }
+    return new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength);
   }
 
   /** From the text of an array of numbers. */

@@ -203,10 +203,21 @@ export class SearchIndex {
     this.touch();
     const document = known >= 0 ? known : documents.add(key);
     for (const changed of this.watchers) changed.add(document);
-    for (const field of this.fields.values()) if (!field.update(document, source)) this.failures++;
+    if (!this.updateFields(document)) return this.remove(document);
     const atMs = this.keyspace.entries.expireAtMs(entry);
     const deadline = Math.min(source.expireAtMs, atMs === NEVER ? Infinity : atMs);
     this.deadlines.set(document, deadline === Infinity ? NaN : deadline);
+  }
+
+  /** Indexes the key that `source` shows. Returns false if it must be left out. */
+  private updateFields(document: number): boolean {
+    for (const { alias, flags, type } of this.schema.fields) {
+      if (this.field(alias).update(document, this.source)) continue;
+      this.failures++;
+      if (this.rules.rejectsInvalidKeys && type !== 'TEXT' && !flags?.includes('NOINDEX'))
+        return false;
+    }
+    return true;
   }
 
   /** Notes a document that has expired but is not deleted yet: it must be indexed again if the clock is set back. */
@@ -230,6 +241,8 @@ export class SearchIndex {
     const { documents, keyspace, source } = this;
     keyspace.heap.reserve(BYTES_PER_KEY * (documents.size + this.unscannedKeys));
     const keys = new Set<string>();
+    // Only indexing a key tells whether it is valid.
+    while (this.rules.rejectsInvalidKeys && !this.isReady) this.backfillStep();
     for (const key of this.stale) this.updateOrSkip(key);
     for (let i = 0; i < documents.end; i++) if (documents.has(i)) keys.add(documents.keyOf(i));
     if (this.isReady) return keys;

@@ -360,7 +360,7 @@ export class FilterParser {
   }
 
   /** The closing quote may be missing. Documents have no positions for stop words, so a phrase drops them too. */
-  private phrase(): QueryNode[] {
+  protected phrase(): QueryNode[] {
     this.at++;
     this.stopWord = null;
     const words = this.termsWhile(

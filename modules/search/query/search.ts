@@ -40,6 +40,8 @@ export interface SearchPlan {
   readonly sortBy: string | null;
   readonly isDescending: boolean;
   readonly hasSortKeys: boolean;
+  /** Whether numeric sort keys are shown as the strings that are stored. */
+  readonly hasStoredSortKeys: boolean;
   /** WITHSCORES. */
   readonly hasScores: boolean;
   readonly valueForm: ValueForm;
@@ -102,6 +104,7 @@ export function parseSearch(
     sortBy,
     isDescending,
     hasSortKeys,
+    hasStoredSortKeys: false,
     hasScores: false,
     valueForm: 'value',
     decorate: null,
@@ -216,7 +219,7 @@ function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps
   return (yield* top.sorted(budget)).slice(first);
 }
 
-function sortField(schema: Schema, { query, sortBy }: SearchPlan) {
+export function sortField(schema: Schema, { query, sortBy }: SearchPlan) {
   return sortBy === null || sortBy === query.distanceName ? undefined : findField(schema, sortBy);
 }
 

@@ -2,7 +2,12 @@
 
 import type { Random } from '../../../datatypes/random.js';
 import type { Expression } from '../aggregate/expression.js';
-import { AggregateParser, type AggregatePlan, type RowColumn } from '../aggregate/parser.js';
+import {
+  AggregateParser,
+  type AggregatePlan,
+  DEFAULT_SORT_MAX,
+  type RowColumn,
+} from '../aggregate/parser.js';
 import { type Accumulator, Distinct, REDUCERS } from '../aggregate/reducers.js';
 import type { AggregateStage, Reduction, SortKey } from '../aggregate/stages.js';
 import type { ValueForm } from '../index/document-readers.js';
@@ -17,7 +22,7 @@ import {
   upperAscii,
 } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
-import { MATCHED_WORDS, REDIS_FUNCTIONS, REDIS_OPERATORS } from './expressions.js';
+import { isTrueInRedis, MATCHED_WORDS, REDIS_FUNCTIONS, REDIS_OPERATORS } from './expressions.js';
 import { leftOut } from './left-out.js';
 import { RedisQueryOptions } from './query.js';
 import { FirstValue, Quantile, RandomSample, ValueList } from './reducers.js';
@@ -32,11 +37,14 @@ const bare = (name: string) => name.replace(/^@/, '');
 export class RedisAggregateParser extends AggregateParser {
   override readonly operators = REDIS_OPERATORS;
   override readonly functions = REDIS_FUNCTIONS;
+  override readonly isTrue = isTrueInRedis;
   private readonly redisOptions: RedisQueryOptions;
   private readonly random: Random;
   private cursor: AggregatePlan['cursor'] = null;
   /** After a GROUPBY: the columns that it has dropped, or that were never loaded, cannot be used. */
   private grouped: Set<string> | null = null;
+  /** Whether the last SORTBY has MAX. */
+  private hasMax = false;
 
   constructor(scope: QueryScope, given: readonly string[]) {
     const options = new RedisQueryOptions(scope.index, scope.settings);
@@ -49,12 +57,28 @@ export class RedisAggregateParser extends AggregateParser {
     const plan = super.parse();
     const { scorer, valueForm } = this.redisOptions;
     const hasScores = plan.columns.some(({ source }) => source === 'score');
+    const finalStages = plan.stages.slice(
+      plan.stages.findLastIndex(({ kind }) => kind === 'group') + 1,
+    );
+    const applied = new Set(
+      finalStages.flatMap((stage) => (stage.kind === 'apply' ? stage.column : [])),
+    );
+    const isSized =
+      this.hasMax || this.cursor !== null || finalStages.some(({ kind }) => kind === 'limit');
+    const unsized = isSized ? undefined : finalStages.findLast(({ kind }) => kind === 'sort');
     return {
       ...plan,
       query: { ...plan.query, scorer: hasScores ? scorer : null },
+      stages: plan.stages.map((stage) =>
+        stage === unsized ? { ...stage, max: DEFAULT_SORT_MAX } : stage,
+      ),
       columns: [
-        ...plan.columns.map((one) => (one.source === 'words' ? { ...one, isShown: false } : one)),
-        ...this.jsonColumns(plan, valueForm),
+        ...plan.columns.map((one, i) => ({
+          ...one,
+          isShown: one.isShown && one.source !== 'words',
+          showsNil: applied.has(i),
+        })),
+        ...this.jsonColumns(plan, applied, valueForm),
       ],
       valueForm: 'firstValue',
       distanceDigits: 12,
@@ -63,11 +87,12 @@ export class RedisAggregateParser extends AggregateParser {
   }
 
   /** Stages get the first value of a JSON field, and replies all of it: an array of numbers, or under DIALECT 3 all matches. */
-  private jsonColumns({ columns, stages }: AggregatePlan, shownForm: ValueForm): RowColumn[] {
+  private jsonColumns(
+    { columns }: AggregatePlan,
+    applied: ReadonlySet<number>,
+    shownForm: ValueForm,
+  ): RowColumn[] {
     if (this.schema.keyType !== 'JSON' || this.grouped !== null) return [];
-    const applied = new Set(
-      stages.flatMap((stage) => (stage.kind === 'apply' ? stage.column : [])),
-    );
     return columns
       .filter(({ isShown, source }, i) => {
         if (!isShown || applied.has(i) || typeof source !== 'object' || source === null)
@@ -136,7 +161,7 @@ export class RedisAggregateParser extends AggregateParser {
     return super.define(name);
   }
 
-  /** node-redis counts MAX and its number among the arguments. Without MAX, all rows are kept. */
+  /** node-redis counts MAX and its number among the arguments. */
   protected override readSort(): AggregateStage {
     const keys: SortKey[] = [];
     let max = Infinity;
@@ -148,6 +173,7 @@ export class RedisAggregateParser extends AggregateParser {
       }
     }
     if (this.words.accept('MAX')) max = this.words.count();
+    this.hasMax = max !== Infinity;
     return { kind: 'sort', keys, max: max || Infinity, cost: this.cost + keys.length };
   }
 

@@ -9,45 +9,66 @@ import {
   FUNCTIONS,
   OPERATORS,
   type OperatorTable,
-  occurrences,
   ofDate,
 } from '../aggregate/functions.js';
-import { ISO_FORMAT, parseTime } from '../aggregate/time.js';
+import { parseTime } from '../aggregate/time.js';
 import { asNumber, asText, isTrue, type RowValue } from '../aggregate/values.js';
 import { parsePosition } from '../index/geo.js';
 import { failure, lowerAscii } from '../syntax/arguments.js';
 import { formatNumber } from '../syntax/numbers.js';
-import {
-  charactersOf,
-  countCharacters,
-  lowerCase,
-  skipCharacters,
-  upperCase,
-} from '../text/characters.js';
+import { charactersOf, lowerCase, skipCharacters, upperCase } from '../text/characters.js';
 
-const VALKEY: Readonly<Record<string, BinaryOperator>> = Object.assign({}, ...OPERATORS);
+const VALKEY: Readonly<Record<string, BinaryOperator>> = Object.assign(
+  { '%': arithmetic((a, b) => a % b) },
+  ...OPERATORS,
+);
 
-const level = (...symbols: string[]) =>
-  Object.fromEntries(symbols.map((symbol) => [symbol, VALKEY[symbol] as BinaryOperator]));
+/** JSON values reach expressions as text. */
+const FALSE_TEXTS: readonly string[] = ['', 'false', 'null'];
 
-/** Nil equals nothing, and is neither above nor below anything. */
-function comparisons(): Record<string, BinaryOperator> {
-  const entries = Object.entries(level('<=', '>=', '==', '!=', '<', '>'));
-  return Object.fromEntries(
-    entries.map(([symbol, holds]): [string, BinaryOperator] => [
-      symbol,
-      (a, b) => (a === undefined || b === undefined ? Number(symbol === '!=') : holds(a, b)),
-    ]),
-  );
+export function isTrueInRedis(value: RowValue): boolean {
+  if (typeof value !== 'string') return isTrue(value);
+  return !FALSE_TEXTS.includes(value) && asNumber(value) !== 0;
+}
+
+function numberOf(value: RowValue): number | undefined {
+  return value === '' ? 0 : asNumber(value);
+}
+
+/** Converts a string to a number, and leaves other values as they are. @throws {Refusal} */
+function operandOf(value: RowValue): RowValue {
+  if (typeof value !== 'string') return value;
+  const number = numberOf(value);
+  if (number === undefined) throw failure('Could not convert a string to a number');
+  return number;
+}
+
+function calculation(symbol: string): BinaryOperator {
+  const calculate = VALKEY[symbol] as BinaryOperator;
+  return (a, b) => calculate(operandOf(a), operandOf(b));
+}
+
+/** Nil equals nothing, and is neither above nor below anything. A number can only be ordered against a number. */
+function comparison(symbol: string): BinaryOperator {
+  const holds = VALKEY[symbol] as BinaryOperator;
+  const convert = /[<>]/.test(symbol) ? operandOf : (value: RowValue) => numberOf(value) ?? value;
+  return (a, b) => {
+    if (a === undefined || b === undefined) return Number(symbol === '!=');
+    return typeof a === 'number' || typeof b === 'number'
+      ? holds(convert(a), convert(b))
+      : holds(a, b);
+  };
+}
+
+function named<T>(names: string, make: (name: string) => T): [string, T][] {
+  return names.split(' ').map((name) => [name, make(name)]);
 }
 
 export const REDIS_OPERATORS: OperatorTable = [
-  level('||'),
-  level('&&'),
-  comparisons(),
-  level('+', '-'),
-  { ...level('*'), '/': arithmetic((a, b) => a / b), '%': arithmetic((a, b) => a % b) },
-  level('^'),
+  { '||': (a, b) => Number(isTrueInRedis(a) || isTrueInRedis(b)) },
+  { '&&': (a, b) => Number(isTrueInRedis(a) && isTrueInRedis(b)) },
+  Object.fromEntries(named('<= >= == != < >', comparison)),
+  ...['+ -', '* / %', '^'].map((symbols) => Object.fromEntries(named(symbols, calculation))),
 ];
 
 /** Redis writes a whole number with all of its digits, and any other with 12. */
@@ -96,20 +117,52 @@ function ofText(
   );
 }
 
-/** A negative offset counts from the end. A count of -1 is all the rest, and a lower one leaves out so many at the end. */
-function substring(text: string, offsetValue: RowValue, countValue: RowValue): RowValue {
-  const [offset, count] = [asNumber(offsetValue), asNumber(countValue)];
-  if (offset === undefined || count === undefined) return undefined;
-  const length = countCharacters(text);
-  const first = Math.max(Math.trunc(offset) + (offset < 0 ? length : 0), 0);
-  const taken = count === -1 ? length : Math.trunc(count) + (count < 0 ? length - first : 0);
-  const start = skipCharacters(text, 0, first);
-  return text.slice(start, skipCharacters(text, start, taken));
+function shared(name: string): ExpressionFunction {
+  return FUNCTIONS.get(name) as ExpressionFunction;
 }
 
-function contains(text: string, part: RowValue): RowValue {
-  if (part === undefined) return undefined;
-  return part === '' ? countCharacters(text) + 1 : occurrences(text, textOf(part));
+/** Rejects numbers as the arguments at these positions. */
+function needingStrings(base: ExpressionFunction, ...positions: number[]): ExpressionFunction {
+  return {
+    ...base,
+    run(values) {
+      if (positions.some((i) => typeof values[i] === 'number'))
+        throw failure('Invalid type for a function argument: expected a string, got a number');
+      return base.run(values);
+    },
+  };
+}
+
+/** NaN for a string that is not a number. */
+function mathematical({ run }: ExpressionFunction): ExpressionFunction {
+  return taking(1, 1, ([value]) =>
+    run([typeof value === 'string' ? (numberOf(value) ?? NaN) : value]),
+  );
+}
+
+/** Nil for a time before 1970. */
+function calendrical({ run }: ExpressionFunction): ExpressionFunction {
+  return taking(1, 1, ([value]) => {
+    const seconds = numberOf(value) ?? NaN;
+    return seconds >= 0 ? run([seconds]) : undefined;
+  });
+}
+
+/** Nil for anything but a string. */
+function changingCase(change: (text: string) => string): ExpressionFunction {
+  return {
+    ...taking(1, 1, ([value]) => (typeof value === 'string' ? change(value) : undefined)),
+    growth: 4,
+  };
+}
+
+function timeText([seconds, ...format]: readonly RowValue[]): RowValue {
+  return shared('timefmt').run([numberOf(seconds), ...format]) || undefined;
+}
+
+/** Without a day in the format, the result is the day before the first of the month. */
+function parsedTime(text: string, format: RowValue): RowValue {
+  return format === undefined ? format : parseTime(text, textOf(format), 0);
 }
 
 /** Cuts at each of the separators, takes the characters of `strip` from both ends of the parts, and drops empty ones. */
@@ -137,24 +190,31 @@ function matchedTerms([words, max]: readonly RowValue[]): RowValue {
 }
 
 const BY_NAME: ReadonlyMap<string, ExpressionFunction> = new Map([
-  ...FUNCTIONS,
-  ['month', ofDate((date) => new Date(date.setUTCDate(1)).setUTCHours(0, 0, 0) / 1000)],
+  ...named('abs ceil floor exp log log2 sqrt', (name) => mathematical(shared(name))),
+  ...named('year monthofyear dayofmonth dayofweek dayofyear day hour minute', (name) =>
+    calendrical(shared(name)),
+  ),
+  ...named('strlen startswith contains', (name) => needingStrings(shared(name), 0, 1)),
+  ['exists', shared('exists')],
   [
-    'parsetime',
-    { ...ofText(1, 2, (text, format = ISO_FORMAT) => parseTime(text, textOf(format))), growth: 64 },
+    'month',
+    calendrical(ofDate((date) => new Date(date.setUTCDate(1)).setUTCHours(0, 0, 0) / 1000)),
   ],
+  ['timefmt', needingStrings({ ...shared('timefmt'), run: timeText }, 1)],
+  ['parsetime', needingStrings({ ...ofText(2, 2, parsedTime), growth: 64 }, 0, 1)],
   ['geodistance', taking(2, 4, geoDistance)],
   ['format', { ...taking(1, 50, formatted), growth: 32 }],
-  ['strlen', ofText(1, 1, countCharacters)],
-  ['upper', { ...ofText(1, 1, upperCase), growth: 4 }],
-  ['lower', { ...ofText(1, 1, lowerCase), growth: 4 }],
-  ['substr', ofText(3, 3, substring)],
-  ['contains', ofText(2, 2, contains)],
+  ['upper', changingCase(upperCase)],
+  ['lower', changingCase(lowerCase)],
+  ['substr', needingStrings(shared('substr'), 0)],
   ['split', { ...ofText(1, 3, split), growth: 32 }],
   ['matched_terms', { ...taking(0, 1, matchedTerms), reads: MATCHED_WORDS, growth: 16 }],
   ['to_number', taking(1, 1, ([value]) => asNumber(value))],
   ['to_str', taking(1, 1, ([value]) => textOf(value))],
-  ['case', taking(3, 3, ([condition, then, otherwise]) => (isTrue(condition) ? then : otherwise))],
+  [
+    'case',
+    taking(3, 3, ([condition, then, otherwise]) => (isTrueInRedis(condition) ? then : otherwise)),
+  ],
 ]);
 
 export const REDIS_FUNCTIONS = { get: (name: string) => BY_NAME.get(lowerAscii(name)) };

@@ -25,6 +25,7 @@ const NAME = /(?:\\.|[^\\ \t-\r:|=!<>])*/sy;
 const COMPARISON = /-?\s*@(?:\\.|[^\\ \t-\r:|=!<>])+\s*(?:[=!]=|[<>])/sy;
 /** Redis' documentation writes it within double quotes too. */
 const PATTERN = /("?)w'(?:\\.|[^\\'])*'\1/sy;
+const PHRASE = /"(?:\\.|[^\\"])*"/sy;
 const PARAMETER = /\$\w+/y;
 /** A word of a range, a circle or a comparison. */
 const ARGUMENT = /[^ \t-\r,\])|]*/y;
@@ -250,6 +251,12 @@ export class RedisFilterParser extends FilterParser {
       return nodes;
     };
     return this.alternatives(words, /\s*\|\s*(?!w'|ismissing\()(?=[\w\x80-\xff\\$%"])/y);
+  }
+
+  protected override phrase(): QueryNode[] {
+    if (this.dialect > 1 && this.match(PHRASE) === undefined)
+      throw failure('Missing closing quote');
+    return super.phrase();
   }
 
   protected override term(): QueryNode[] {

@@ -90,8 +90,13 @@ function* resultsReply<Item>(
   return envelope(total, items.length, parts.length, yield* listReply(arena, items, write, resp));
 }
 
-function writeSortKey(reply: ReplyWriter, { sortValue }: SearchHit): void {
+function writeSortKey(
+  reply: ReplyWriter,
+  { sortKey, sortValue }: SearchHit,
+  plan: SearchPlan,
+): void {
   if (sortValue === undefined) reply.nil();
+  else if (plan.hasStoredSortKeys) reply.latin1(`$${sortKey}`);
   else reply.latin1((typeof sortValue === 'number' ? '#' : '$') + asText(sortValue));
 }
 
@@ -107,12 +112,13 @@ export function redisSearchReply(
 ): CpuSteps<PendingReply> {
   const parts: ResultParts<SearchHit>[number][] = [['id', (reply, { key }) => reply.latin1(key)]];
   if (plan.hasScores) parts.push(['score', (reply, { score }) => reply.double(score ?? 0)]);
-  if (plan.hasSortKeys) parts.push(['sortkey', writeSortKey]);
+  if (plan.hasSortKeys) parts.push(['sortkey', (reply, hit) => writeSortKey(reply, hit, plan)]);
   if (plan.returned?.length !== 0) parts.push(['extra_attributes', writeFields]);
   return resultsReply(target, total, hits, parts);
 }
 
 function writeValue(reply: ReplyWriter, value: RowValue): void {
+  if (value === undefined) return reply.nil();
   if (typeof value !== 'object') return reply.latin1(textOf(value));
   reply.array(value.length);
   for (const one of value) writeValue(reply, one);

@@ -5,7 +5,7 @@ import { positiveTerms, type QueryNode } from '../query/filter.js';
 import type { FilterContext } from '../query/filter-parser.js';
 import { searchedFields, wordTest } from '../query/matcher.js';
 import type { QueryScope } from '../query/matches.js';
-import { parseSearch, type SearchPlan } from '../query/search.js';
+import { parseSearch, type SearchPlan, sortField } from '../query/search.js';
 import { type ArgumentReader, failure } from '../syntax/arguments.js';
 import { RedisFilterParser } from './filter-parser.js';
 import { refuseOptions } from './left-out.js';
@@ -90,10 +90,14 @@ export function parseRedisSearch(scope: QueryScope, given: readonly string[]): S
   const { count, query, sortBy } = plan;
   const isRanked =
     sortBy === null && query.knn === null && count > 0 && positiveTerms(query.filter).length > 0;
+  const { schema } = scope.index;
+  const sorted =
+    schema.keyType === 'HASH' && plan.returned === null ? sortField(schema, plan) : undefined;
   return {
     ...plan,
     query: { ...query, scorer: isRanked || hasScores ? scorer : null },
     hasScores,
+    hasStoredSortKeys: sorted !== undefined && !sorted.flags?.includes('SORTABLE'),
     valueForm,
     decorate: highlight && highlighter(scope.index, query.filter, highlight),
   };

@@ -16,6 +16,8 @@ export interface MatchingRules {
   readonly joinsFields: boolean;
   /** Whether each match of a JSON path is a vector of its own. */
   readonly hasVectorLists: boolean;
+  /** Whether an invalid number, point or vector keeps the whole key out of the index. */
+  readonly rejectsInvalidKeys: boolean;
   /** How the stages of FT.AGGREGATE see a JSON path with several matches. */
   readonly rowValueForm: 'value' | 'firstValue';
 }
@@ -29,6 +31,7 @@ export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
     limitsExpansions: true,
     joinsFields: false,
     hasVectorLists: false,
+    rejectsInvalidKeys: false,
     rowValueForm: 'value',
   },
   redis: {
@@ -39,6 +42,7 @@ export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
     limitsExpansions: false,
     joinsFields: true,
     hasVectorLists: true,
+    rejectsInvalidKeys: true,
     rowValueForm: 'firstValue',
   },
 };
