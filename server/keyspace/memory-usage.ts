@@ -167,7 +167,9 @@ export class MemoryUsage {
     const { arena, config } = this.context;
     // Beyond this bound, clients that do not read could make memory grow without end.
     const pinnedBytes = Math.min(arena.pinnedOnlyBytes, config.values.maxmemory);
-    return replicaBuffers() + slotExport() + appendOnlyBuffer() + pinnedBytes;
+    return (
+      replicaBuffers() + slotExport() + appendOnlyBuffer() + pinnedBytes + arena.transientBytes
+    );
   }
 
   /** The memory in use now. Takes the same time however many clients there are. */
