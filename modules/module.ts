@@ -201,6 +201,8 @@ export interface ModuleState {
    * must not modify keys.
    */
   keyChanged?(database: Database, key: Uint8Array): NoPromise;
+  /** Replaces `keyChanged` if only the key's expire time has changed. @internal */
+  keyRetimed?(database: Database, key: Uint8Array): void;
   /** Called before these databases are flushed. */
   flushed?(databases: readonly Database[]): NoPromise;
   /** Called after SWAPDB. */

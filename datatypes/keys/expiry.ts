@@ -151,8 +151,16 @@ function expireKey(call: Call, form: SetterForm): boolean {
   }
   call.db.setExactExpiry(ref, exactMs);
   if (form.name !== 'pexpireat') propagateExpireTime(call, exactMs);
-  call.changed(1, EventClass.generic, 'expire');
+  reportRetimed(call, 'expire');
   return true;
+}
+
+function reportRetimed(call: Call, event: string): void {
+  const { db, effects } = call;
+  if (!effects.hasListeners) return call.changedWithoutEvent(1, 1);
+  const key = call.bytes(1);
+  effects.retimed(db, key);
+  effects.notify(db, EventClass.generic, event, key);
 }
 
 /** Propagates an absolute time, so that the key expires at the same time on replicas. */
@@ -217,7 +225,7 @@ export const persist = command(
     const ref = call.write(1);
     if (ref === NONE || !call.keyspace.entries.hasExpiry(ref)) return call.reply.integer(0);
     call.db.setExpiry(ref, NEVER);
-    call.changed(1, EventClass.generic, 'persist');
+    reportRetimed(call, 'persist');
     call.reply.integer(1);
   },
   FAST_PATH,

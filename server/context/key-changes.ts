@@ -9,6 +9,8 @@ export interface KeyListener {
    * @param byServer - Whether the server itself changed the key: it expired or was evicted.
    */
   keyChanged(database: Database, key: Uint8Array, byServer: boolean): void;
+  /** Replaces `keyChanged` if only the key's expire time has changed. @internal */
+  keyRetimed?(database: Database, key: Uint8Array): void;
   /** All keys of these databases are about to be deleted. */
   flushed(databases: readonly Database[]): void;
   /** SWAPDB has exchanged two databases. */
@@ -65,10 +67,16 @@ export class KeyChanges {
     this.hasListeners = this.listeners.length > 0 || this.sendEvent !== null;
   }
 
-  private notifyKeyListeners(database: Database, key: Uint8Array, byServer: boolean): void {
+  private notifyKeyListeners(
+    database: Database,
+    key: Uint8Array,
+    byServer: boolean,
+    isRetimed = false,
+  ): void {
     for (const listener of this.listeners) {
       try {
-        listener.keyChanged(database, key, byServer);
+        if (isRetimed && listener.keyRetimed) listener.keyRetimed(database, key);
+        else listener.keyChanged(database, key, byServer);
       } catch (error) {
         this.reportError(error);
       }
@@ -78,6 +86,12 @@ export class KeyChanges {
   changed(database: Database, key: Uint8Array, changes: number): void {
     this.dirty += changes;
     this.notifyKeyListeners(database, key, false);
+  }
+
+  /** @internal */
+  retimed(database: Database, key: Uint8Array): void {
+    this.dirty++;
+    this.notifyKeyListeners(database, key, false, true);
   }
 
   /** Reports a key that expired or was evicted, or lost expired fields. The dirty counter stays as it is. */

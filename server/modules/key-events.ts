@@ -18,19 +18,25 @@ class ChangedKeys {
   private readonly recent = new Set<string>();
   /** The keys are the arguments of these requests. */
   private earlier: PackedRequests | null = null;
+  /** The recent keys of which only the expire time has changed. */
+  private retimed: Set<string> | null = null;
 
-  add(key: Uint8Array): void {
-    if (this.recent.add(toLatin1(key, 0, key.length)).size < MAX_IN_SET) return;
+  add(key: Uint8Array, isRetimed: boolean): void {
+    const name = toLatin1(key, 0, key.length);
+    if (!isRetimed) this.retimed?.delete(name);
+    else if (!this.recent.has(name)) this.retimed = (this.retimed ?? new Set()).add(name);
+    if (this.recent.add(name).size < MAX_IN_SET) return;
     this.earlier ??= new PackedRequests();
     this.earlier.push(Request.of(Array.from(this.recent, latin1)));
     this.recent.clear();
+    this.retimed = null;
   }
 
-  forEach(visit: (key: Uint8Array) => void): void {
+  forEach(visit: (key: Uint8Array, isRetimed?: boolean) => void): void {
     for (const { request } of this.earlier ?? []) {
       for (let i = 0; i < request.argc; i++) visit(request.argument(i));
     }
-    for (const key of this.recent) visit(latin1(key));
+    for (const key of this.recent) visit(latin1(key), this.retimed?.has(key));
   }
 }
 
@@ -57,8 +63,17 @@ export class KeyEvents implements KeyListener {
   }
 
   keyChanged(database: Database, key: Uint8Array): void {
+    this.note(database, key, false);
+  }
+
+  /** @internal */
+  keyRetimed(database: Database, key: Uint8Array): void {
+    this.note(database, key, true);
+  }
+
+  private note(database: Database, key: Uint8Array, isRetimed: boolean): void {
     const keys = this.changed.get(database) ?? new ChangedKeys();
-    keys.add(key);
+    keys.add(key, isRetimed);
     this.changed.set(database, keys);
     this.context.effects.notifyAtUnitEnd();
   }
@@ -94,8 +109,12 @@ export class KeyEvents implements KeyListener {
     // A module that looks at a key may find it expired, which adds to the map.
     for (const [database, keys] of this.changed) {
       this.changed.delete(database);
-      keys.forEach((key) => {
-        this.tell((state) => state.keyChanged?.(database, key));
+      keys.forEach((key, isRetimed) => {
+        this.tell((state) =>
+          isRetimed && state.keyRetimed
+            ? state.keyRetimed(database, key)
+            : state.keyChanged?.(database, key),
+        );
       });
     }
   }
