@@ -66,6 +66,10 @@ export class SearchState implements ModuleState {
     this.registry.keyChanged(database, key);
   }
 
+  keyRetimed(database: Database, key: Uint8Array): void {
+    this.registry.keyChanged(database, key, true);
+  }
+
   flushed(databases: readonly Database[]): void {
     for (const database of databases) this.registry.flush(database);
     this.peer?.gossip.indexesChanged();
@@ -79,7 +83,7 @@ export class SearchState implements ModuleState {
   loaded(reportsKeys: boolean): void {
     for (const index of this.registry.all) {
       index.touch();
-      if (reportsKeys) index.skipBackfill();
+      if (reportsKeys) index.endBackfill();
     }
     // The cluster's catalog may have more indexes than the data, and readiness depends on those too.
     this.peer?.gossip.indexesChanged();
@@ -102,9 +106,9 @@ export class SearchState implements ModuleState {
       }
       if (index.schema.idleSeconds !== undefined && !this.expiry.run(index, untilMs)) return false;
     }
-    // Linking comes last, because no query waits for it.
+    // Graphs come last, because no query waits for them.
     for (const index of this.registry.all) {
-      while (index.linkStep()) if (clock.elapsedMs() >= untilMs) return false;
+      while (index.graphStep()) if (clock.elapsedMs() >= untilMs) return false;
     }
     return true;
   }

@@ -1,7 +1,9 @@
 /** The vector index of the search module, against brute force. */
+
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { Random } from '../../datatypes/random.js';
+import { finish } from '../../modules/search/store/work-budget.js';
 import { VectorIndex } from '../../modules/search/vector/index.js';
 import { Rows } from '../../modules/search/vector/rows.js';
 import { startKeyspace } from '../helpers/keyspace.js';
@@ -22,7 +24,7 @@ function start(t, { linksLater = false, random = new Random(7), ...options }) {
   const { keyspace } = startKeyspace({ teardown: (check) => t.teardown(() => close(check)) });
   const index = new VectorIndex(keyspace, all);
   const close = (check) => {
-    index.close();
+    finish(index.free());
     check();
   };
   const model = new Map();
@@ -47,6 +49,7 @@ function start(t, { linksLater = false, random = new Random(7), ...options }) {
     remove(document) {
       model.delete(document);
       index.remove(document);
+      if (!linksLater) index.purgeNext();
     },
     any: () => [...model.keys()][random.int(model.size)],
     exact: (vector, k, among = model.keys()) =>
@@ -202,7 +205,7 @@ t.test('the graph may change while the scan of unlinked vectors pauses', async (
   t.strictSame(findAcross(linkAll), [600, 599, 601]);
   t.strictSame(findAcross(removeLinked), [600, 599, 601]);
   t.strictSame(
-    findAcross((index) => index.close()),
+    findAcross((index) => finish(index.free())),
     [],
   );
 });
@@ -241,7 +244,7 @@ for (const algorithm of ['FLAT', 'HNSW']) {
     }
     t.ok(pauses >= 10);
     t.strictSame(
-      pair.find(pair.draw(), 10, {}, () => pair.index.close()),
+      pair.find(pair.draw(), 10, {}, () => finish(pair.index.free())),
       [],
     );
   });

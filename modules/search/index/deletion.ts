@@ -8,7 +8,6 @@ import type { Registry } from './registry.js';
 import type { SearchIndex } from './search-index.js';
 
 const NOT_PRIMARY = failure('READONLY The server has become a replica');
-const DELETION_COST = 8 * Cost.document;
 
 /**
  * Goes once through the documents, so one that is added meanwhile may stay.
@@ -16,21 +15,24 @@ const DELETION_COST = 8 * Cost.document;
  * @param isOwn - Whether this server may delete a key. Others are left.
  */
 export function deleteDocuments(
-  { writer }: ModuleHost<unknown>,
+  host: ModuleHost<unknown>,
   index: SearchIndex,
   isOwn = (_key: string) => true,
 ): Steps<void> {
+  const { writer } = host;
   const { documents } = index;
   const budget = new WorkBudget();
   function* steps(): Steps<void> {
     yield* index.catchUp();
     for (let document = 0, { end } = documents; document < end; document++) {
-      if (budget.shouldYield(documents.has(document) ? DELETION_COST : Cost.lookup)) yield;
+      if (documents.has(document) || budget.shouldYield(Cost.lookup)) yield;
       yield* writer.whilePaused();
       if (!writer.isPrimary) throw NOT_PRIMARY;
       if (!documents.has(document)) continue;
       const key = documents.keyOf(document);
       if (isOwn(key)) writer.deleteKey(index.database, key);
+      // Otherwise the indexes would be updated after the slice, outside its budget.
+      host.reportKeyChanges();
     }
   }
   return index.whileOpen(steps());

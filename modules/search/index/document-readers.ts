@@ -36,6 +36,8 @@ export interface DocumentReader {
   open(entry: Ref): boolean;
   /** When the first of the fields expires that were read since `open`; Infinity for never. */
   readonly expireAtMs: number;
+  /** Makes a field count for `expireAtMs` without reading its value. */
+  find?(identifier: string): unknown;
   /** The value of a field as replies show it. */
   value(identifier: string): string | undefined;
   /** As `value`, but only the first match of a path. */
@@ -91,7 +93,7 @@ export class HashDocumentReader implements DocumentReader {
     return true;
   }
 
-  private find(identifier: string): ValueView | undefined {
+  find(identifier: string): ValueView | undefined {
     const { hash } = this;
     if (!hash.find(this.scratch.of(identifier), 0, identifier.length)) return undefined;
     const atMs = Number(hash.foundExpireTime);

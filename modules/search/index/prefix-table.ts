@@ -1,14 +1,18 @@
 /** Finds the indexes that cover a key, with one lookup per distinct prefix length instead of one test per index. */
 
 import { NameMap } from '../../../protocol/bytes/name-map.js';
-import type { SearchIndex } from './search-index.js';
+import type { Schema } from './schema.js';
 
-export class PrefixTable {
-  private readonly byPrefix = new NameMap<string, SearchIndex[]>();
+export interface Prefixed {
+  readonly schema: Pick<Schema, 'prefixes'>;
+}
+
+export class PrefixTable<Index extends Prefixed> {
+  private readonly byPrefix = new NameMap<string, Index[]>();
   /** The number of prefixes of each length. */
   private readonly lengths = new Map<number, number>();
 
-  add(index: SearchIndex): void {
+  add(index: Index): void {
     for (const prefix of index.schema.prefixes) {
       const indexes = this.byPrefix.get(prefix);
       if (indexes === undefined) this.byPrefix.set(prefix, [index]);
@@ -17,17 +21,17 @@ export class PrefixTable {
     }
   }
 
-  remove(index: SearchIndex): void {
+  remove(index: Index): void {
     for (const prefix of index.schema.prefixes) {
-      const indexes = this.byPrefix.get(prefix) as SearchIndex[];
+      const indexes = this.byPrefix.get(prefix) as Index[];
       indexes.splice(indexes.lastIndexOf(index), 1);
       if (indexes.length === 0) this.byPrefix.delete(prefix);
       this.countLength(prefix, -1);
     }
   }
 
-  covering(key: string): Set<SearchIndex> {
-    const found = new Set<SearchIndex>();
+  covering(key: string): Set<Index> {
+    const found = new Set<Index>();
     for (const length of this.lengths.keys()) {
       for (const index of this.byPrefix.get(key.slice(0, length)) ?? []) found.add(index);
     }

@@ -5,6 +5,7 @@ import { NameMap } from '../../../protocol/bytes/name-map.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { MATCHING_RULES } from '../text/matching-rules.js';
+import { BackfillScan } from './backfill.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
 import { PrefixTable } from './prefix-table.js';
 import { type Schema, schemaWords } from './schema.js';
@@ -27,7 +28,8 @@ export function indexExists(name: string, database: Database) {
 /** The indexes and aliases of one database. */
 class DatabaseIndexes {
   readonly indexes = new NameMap<string, SearchIndex>();
-  readonly prefixes = new PrefixTable();
+  readonly prefixes = new PrefixTable<SearchIndex>();
+  scan = new BackfillScan();
   readonly aliases = new NameMap<string, SearchIndex>();
   /** In a cluster: indexes that a flush has dropped, and that the node has yet to create again. */
   readonly flushed = new Set<string>();
@@ -108,15 +110,12 @@ export class Registry {
       schema.keyType === 'HASH'
         ? new HashDocumentReader(keyspace)
         : new JsonDocumentReader(keyspace);
-    const index = new SearchIndex(
-      schema,
-      MATCHING_RULES[this.host.emulate],
-      database,
-      source,
-      cause,
-    );
+    const index = new SearchIndex(schema, MATCHING_RULES[this.host.emulate], database, source);
     keyspace.arena.outsideBytes += bytes;
-    this.catalog(database).prefixes.add(index);
+    const catalog = this.catalog(database);
+    catalog.prefixes.add(index);
+    if (catalog.scan.hasBegun) catalog.scan = new BackfillScan();
+    if (cause !== null) index.startBackfill(cause, catalog.scan);
     return index;
   }
 
@@ -167,14 +166,16 @@ export class Registry {
     database.keyspace.arena.outsideBytes -= retainedFor(alias.length);
   }
 
-  keyChanged(database: Database, bytes: Uint8Array): void {
+  keyChanged(database: Database, bytes: Uint8Array, isRetimed = false): void {
     const catalog = this.catalogs.get(database);
     if (catalog === undefined || catalog.indexes.size === 0) return;
     const key = toLatin1(bytes, 0, bytes.length);
     for (const index of catalog.prefixes.covering(key))
-      this.attempt(index, () =>
-        this.host.isLoading ? index.keyReplayed(key) : index.keyChanged(key),
-      );
+      this.attempt(index, () => {
+        if (isRetimed && index.retime(key)) return;
+        if (this.host.isLoading) index.keyReplayed(key);
+        else index.keyChanged(key);
+      });
   }
 
   /** Indexes a key outside of a query. A failure must not keep it from the other indexes. */

@@ -14,12 +14,14 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { Documents } from '../store/documents.js';
+import { NameStack } from '../store/name-stack.js';
 import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import type { MatchingRules } from '../text/matching-rules.js';
 import type { VectorIndex } from '../vector/index.js';
+import { BackfillScan } from './backfill.js';
 import type { DocumentReader } from './document-readers.js';
 import {
   type FieldIndex,
@@ -31,7 +33,8 @@ import {
 import type { Field, Schema } from './schema.js';
 import { TextIndex } from './text-index.js';
 
-const KEYS_PER_SCAN = 64;
+/** Freeing this much of an index counts as freeing one element of a value. */
+const BYTES_PER_ELEMENT = 1024;
 /** On the heap, in a set and in a propagated DEL. */
 const BYTES_PER_KEY = 400;
 
@@ -49,19 +52,12 @@ export type BackfillCause = 'load' | 'command';
 
 interface Backfill {
   readonly cause: BackfillCause;
-  /** Null after the last scan. */
-  cursor: number | null;
-  scanned: number;
-  /** Keys that were scanned, and are still to be indexed. */
-  readonly pending: string[];
+  readonly scan: BackfillScan;
 }
 
-const newBackfill = (cause: BackfillCause): Backfill => ({
-  cause,
-  cursor: 0,
-  scanned: 0,
-  pending: [],
-});
+export interface DocumentWatcher {
+  documentChanged(document: number, isRemoved: boolean): void;
+}
 
 export class SearchIndex {
   readonly schema: Schema;
@@ -73,8 +69,8 @@ export class SearchIndex {
   readonly textIndex: TextIndex;
   /** Shows the key that `open` was called for. */
   readonly source: DocumentReader;
-  /** Each running query has a set here, which gets the documents that change. */
-  readonly watchers = new Set<Set<number>>();
+  /** The running queries and open cursors. */
+  readonly watchers = new Set<DocumentWatcher>();
   /** How often a value did not fit its field, or a document V8's heap. */
   failures = 0;
   isClosed = false;
@@ -91,15 +87,11 @@ export class SearchIndex {
   private readonly stale = new Set<string>();
   /** The latest expire time of what was left out while its key still existed. */
   private lapsedAtMs = -Infinity;
-  private backfill: Backfill | null;
+  private backfill: Backfill | null = null;
+  /** Keys that were scanned, and are still to be indexed. They accumulate while another index advances the scan. */
+  private readonly pending: NameStack;
 
-  constructor(
-    schema: Schema,
-    rules: MatchingRules,
-    database: Database,
-    source: DocumentReader,
-    backfillCause: BackfillCause | null,
-  ) {
+  constructor(schema: Schema, rules: MatchingRules, database: Database, source: DocumentReader) {
     const { keyspace } = database;
     this.schema = schema;
     this.rules = rules;
@@ -114,7 +106,7 @@ export class SearchIndex {
       field instanceof VectorFieldIndex ? field.vectors.index : [],
     );
     this.deadlines = new NumberIndex(keyspace.arena);
-    this.backfill = backfillCause && newBackfill(backfillCause);
+    this.pending = new NameStack(keyspace.arena);
   }
 
   private newFieldIndex(field: Field): FieldIndex {
@@ -163,7 +155,24 @@ export class SearchIndex {
 
   /** Indexes a write from an AOF, unless a backfill has yet to begin. It links nothing. */
   keyReplayed(key: string): void {
-    if (this.backfill?.cursor !== 0) this.update(key);
+    if (this.backfill?.scan.hasBegun !== false) this.update(key);
+  }
+
+  /** Takes over a key's new expire time. Returns false if the key must be indexed instead. */
+  retime(key: string): boolean {
+    const { database, documents, source } = this;
+    const document = documents.find(key);
+    if (document < 0 || this.stale.has(key)) return false;
+    if (this.deadlines.get(document) < expiredBefore(this.keyspace.clock)) return false;
+    const entry = documents.entryIn(database, document);
+    if (entry === NONE || !source.open(entry)) return false;
+    for (const { identifier } of this.schema.fields) source.find?.(identifier);
+    // It stays stale if there is no memory for the deadline.
+    this.stale.add(key);
+    this.setDeadline(document, entry);
+    this.stale.delete(key);
+    this.touch();
+    return true;
   }
 
   /** Makes the index agree with a key that it covers. If that fails, the next query tries again. */
@@ -202,10 +211,14 @@ export class SearchIndex {
     }
     this.touch();
     const document = known >= 0 ? known : documents.add(key);
-    for (const changed of this.watchers) changed.add(document);
+    for (const watcher of this.watchers) watcher.documentChanged(document, false);
     if (!this.updateFields(document)) return this.remove(document);
+    this.setDeadline(document, entry);
+  }
+
+  private setDeadline(document: number, entry: Ref): void {
     const atMs = this.keyspace.entries.expireAtMs(entry);
-    const deadline = Math.min(source.expireAtMs, atMs === NEVER ? Infinity : atMs);
+    const deadline = Math.min(this.source.expireAtMs, atMs === NEVER ? Infinity : atMs);
     this.deadlines.set(document, deadline === Infinity ? NaN : deadline);
   }
 
@@ -230,7 +243,7 @@ export class SearchIndex {
   }
 
   private remove(document: number): void {
-    for (const changed of this.watchers) changed.add(document);
+    for (const watcher of this.watchers) watcher.documentChanged(document, true);
     for (const field of this.fields.values()) field.update(document, null);
     this.deadlines.set(document, NaN);
     this.documents.remove(document);
@@ -255,7 +268,7 @@ export class SearchIndex {
 
   /** Whether it can answer without waiting for the backfill. */
   get isReady(): boolean {
-    return this.backfill === null;
+    return this.backfill === null && this.pending.size === 0;
   }
 
   /** Whether it came with loaded data, and cannot answer yet. */
@@ -274,44 +287,58 @@ export class SearchIndex {
   }
 
   /** Links one vector into its graph. Returns false if none was waiting. */
-  linkStep(): boolean {
+  private linkStep(): boolean {
     return this.vectorIndexes.some((vectors) => vectors.linkNext());
+  }
+
+  /** Takes one deleted vector out of its graph, or links one. Returns false if none was waiting. */
+  graphStep(): boolean {
+    return this.vectorIndexes.some((vectors) => vectors.purgeNext()) || this.linkStep();
   }
 
   /** About how many keys of the database the backfill has not seen. */
   get unscannedKeys(): number {
     const { backfill, database } = this;
     if (backfill === null) return 0;
-    return Math.max(database.keys.size - backfill.scanned, 0) + backfill.pending.length;
+    return Math.max(database.keys.size - backfill.scan.scanned, 0) + this.pending.size;
   }
 
-  /** For when `keyChanged` is about to be called for each key. @internal */
-  skipBackfill(): void {
+  startBackfill(cause: BackfillCause, scan: BackfillScan): void {
+    this.endBackfill();
+    this.backfill = { cause, scan };
+    scan.members.add(this);
+  }
+
+  /** Also for when `keyChanged` is about to be called for each key. */
+  endBackfill(): void {
+    this.backfill?.scan.members.remove(this);
     this.backfill = null;
+  }
+
+  keyScanned(key: string, entry: Ref): void {
+    if (!this.source.open(entry)) return;
+    try {
+      this.pending.push(key);
+    } catch {
+      // The arena is full, which must not keep the key from the scan's other indexes.
+      this.stale.add(key);
+    }
   }
 
   /** Indexes one key, or scans for the next few. */
   backfillStep(): void {
-    const { backfill, keyspace } = this;
-    if (backfill === null) return;
-    const key = backfill.pending.pop();
+    const scan = this.backfill?.scan;
+    const key = this.pending.pop();
     if (key !== undefined) this.updateOrSkip(key);
-    else if (backfill.cursor !== null) {
-      const next = this.database.keys.scan(backfill.cursor, KEYS_PER_SCAN, (entry) => {
-        const name = keyOf(keyspace, entry);
-        if (this.covers(name)) backfill.pending.push(name);
-        backfill.scanned++;
-      });
-      backfill.cursor = next === 0 ? null : next;
-    }
-    if (backfill.cursor === null && backfill.pending.length === 0) this.backfill = null;
+    else if (scan?.isDone === false) scan.step(this.database);
+    if (scan?.isDone && this.pending.size === 0) this.endBackfill();
   }
 
   /** Finishes the backfill, indexes the stale keys, and takes out what has expired. */
   *catchUp(): CpuSteps {
     if (expiredBefore(this.keyspace.clock) <= this.lapsedAtMs) {
       this.lapsedAtMs = -Infinity;
-      this.backfill = newBackfill(this.backfill?.cause ?? 'command');
+      this.startBackfill(this.backfill?.cause ?? 'command', new BackfillScan());
     }
     for (; !this.isReady; yield) this.backfillStep();
     for (const key of this.stale) {
@@ -331,7 +358,7 @@ export class SearchIndex {
   /** Does all that is left to the background. */
   *complete(): CpuSteps {
     yield* this.catchUp();
-    while (this.linkStep()) yield;
+    while (this.graphStep()) yield;
   }
 
   /** Runs work on the index. @throws {Refusal} When the index is dropped between two steps. */
@@ -352,13 +379,17 @@ export class SearchIndex {
   /** Frees the index; a large one in the background, unless `atOnce`. */
   close(atOnce = false): void {
     this.isClosed = true;
+    this.endBackfill();
+    const bytes = [...this.fields.values()].reduce((sum, { usage }) => sum + usage.bytes, 0);
+    const elements = Math.max(this.documents.end + this.pending.size, bytes / BYTES_PER_ELEMENT);
     const steps = this.free();
     const reason = atOnce ? RemovalReason.flushed : RemovalReason.unlinked;
-    this.keyspace.free(this.documents.end, () => steps.next().done === true, reason);
+    this.keyspace.free(elements, () => steps.next().done === true, reason);
   }
 
   private *free(): CpuSteps {
     for (const field of this.fields.values()) yield* field.free();
+    yield* this.pending.free();
     yield* this.deadlines.free();
     yield* this.documents.free();
   }

@@ -3,7 +3,7 @@
  * that do not change meanwhile.
  */
 
-import type { NumericFieldIndex, TagFieldIndex } from '../index/fields.js';
+import type { NumericFieldIndex, TagFieldIndex, VectorFieldIndex } from '../index/fields.js';
 import { bandOf } from '../index/geo.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { fitsAffix } from '../index/text-index.js';
@@ -225,6 +225,12 @@ export class QueryEvaluator {
 
   private *keepMatching(set: DocumentSet, filter: QueryNode): CpuSteps {
     const { matcher, budget } = this;
+    const wanted = filter.kind === 'not' ? filter.operand : filter;
+    if (wanted.kind === 'vectors') {
+      const { vectors } = this.index.field<VectorFieldIndex>(wanted.field);
+      const near = yield* vectors.within(set, wanted.vector, wanted.radius);
+      return wanted === filter ? set.intersect(near) : set.subtract(near);
+    }
     for (let document = set.next(0); document >= 0; document = set.next(document + 1)) {
       if (!matcher.matches(filter, document)) set.delete(document);
       if (budget.shouldYield(matcher.work)) yield;

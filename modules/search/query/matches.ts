@@ -7,7 +7,7 @@
 
 import { latin1 } from '../../../protocol/bytes/bytes.js';
 import type { VectorFieldIndex } from '../index/fields.js';
-import type { SearchIndex } from '../index/search-index.js';
+import type { DocumentWatcher, SearchIndex } from '../index/search-index.js';
 import type { DocumentSet } from '../store/document-set.js';
 import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
 import { parseNumber } from '../syntax/numbers.js';
@@ -34,6 +34,16 @@ export interface Match {
   readonly distance: number | undefined;
 }
 
+/** Bitmaps, because a cursor can stay open while all documents change. */
+interface Changes {
+  /** The documents that have changed since they were judged. */
+  readonly unjudged: DocumentSet;
+  /** Those of them that were removed. Their numbers may now belong to keys that were visited already. */
+  readonly removed: DocumentSet;
+  /** The documents that have changed since the query began. */
+  readonly rewritten: DocumentSet;
+}
+
 /** Returns whether to continue. It must add any work beyond a few comparisons to the budget. */
 type MatchVisitor = (document: number, distance: number | undefined) => boolean;
 
@@ -54,13 +64,12 @@ function* watched<Result>(
   const { index } = scope;
   yield* index.catchUp();
   const matches = new Matches(scope, query);
-  index.watchers.add(matches.changed).add(matches.rewritten);
+  index.watchers.add(matches);
   try {
     yield* matches.find();
     return yield* use(matches);
   } finally {
-    index.watchers.delete(matches.changed);
-    index.watchers.delete(matches.rewritten);
+    index.watchers.delete(matches);
   }
 }
 
@@ -85,12 +94,10 @@ export function* corpusStatistics(
   return { documents: own?.size ?? index.documents.size, words, documentFrequencies };
 }
 
-export class Matches {
+export class Matches implements DocumentWatcher {
   readonly budget: WorkBudget;
-  /** The documents that have changed since they were judged. */
-  readonly changed = new Set<number>();
-  /** The documents that have changed since the query began. */
-  readonly rewritten = new Set<number>();
+  /** Undefined until a document changes. */
+  private changes: Changes | undefined;
   private readonly evaluator: QueryEvaluator;
   private readonly scope: QueryScope;
   private readonly filter: QueryNode;
@@ -109,6 +116,18 @@ export class Matches {
     this.evaluator = new QueryEvaluator(scope.index, scope.settings['max-term-expansions']);
     this.matcher = this.evaluator.matcher;
     this.budget = this.evaluator.budget;
+  }
+
+  documentChanged(document: number, isRemoved: boolean): void {
+    const { documents } = this.scope.index;
+    this.changes ??= {
+      unjudged: documents.newSet(),
+      removed: documents.newSet(),
+      rewritten: documents.newSet(),
+    };
+    this.changes.unjudged.add(document);
+    this.changes.rewritten.add(document);
+    if (isRemoved) this.changes.removed.add(document);
   }
 
   get count(): number {
@@ -135,8 +154,8 @@ export class Matches {
 
   /** The relevance of a match; undefined if the query has no scorer. */
   scoreOf(document: number): number | undefined {
-    const { ranking, rewritten } = this;
-    return rewritten.size > 0 && rewritten.has(document)
+    const { changes, ranking } = this;
+    return changes?.rewritten.has(document)
       ? ranking?.rescore(document)
       : ranking?.scoreOf(document);
   }
@@ -157,20 +176,25 @@ export class Matches {
   }
 
   private *filtered(): CpuSteps<DocumentSet> {
-    const { changed, matcher, budget } = this;
+    const { matcher, budget } = this;
     const { accepts } = this.scope;
     const set = yield* this.evaluator.run(this.filter);
     for (let at = accepts ? set.next(0) : -1; at >= 0; at = set.next(at + 1)) {
-      if (!changed.has(at) && !this.isAccepted(at)) set.delete(at);
+      if (!this.changes?.unjudged.has(at) && !this.isAccepted(at)) set.delete(at);
       if (budget.shouldYield(Cost.lookup)) yield;
     }
-    for (const document of changed) {
-      changed.delete(document);
+    if (this.changes === undefined) return set;
+    const { removed, unjudged } = this.changes;
+    for (let document = 0; ; ) {
+      document = unjudged.next(document);
+      if (document < 0) document = unjudged.next(0);
+      if (document < 0) return set;
+      unjudged.delete(document);
+      removed.delete(document);
       if (this.judge(document)) set.add(document);
       else set.delete(document);
       if (budget.shouldYield(matcher.work)) yield;
     }
-    return set;
   }
 
   private *nearest({ efRuntime, field, k, vector }: Knn): CpuSteps<Match[]> {
@@ -197,8 +221,8 @@ export class Matches {
 
   /** A neighbor must also be at the distance at which it was found. */
   stillMatches(document: number, distance?: number): boolean {
-    const { changed, knn, scope } = this;
-    if (changed.size === 0 || !changed.has(document)) return true;
+    const { changes, knn, scope } = this;
+    if (!changes?.unjudged.has(document)) return true;
     const isMatch = this.judge(document);
     this.budget.spend(this.matcher.work);
     if (!isMatch) return false;
@@ -226,10 +250,11 @@ export class Matches {
   /** One step of `visit`. Returns the document to continue with, or -1 at the end. */
   private visitFrom(first: number, found: DocumentSet, visit: MatchVisitor): number {
     const { range } = this.query;
-    const cost = range === null ? Cost.comparison : Cost.document;
+    const cost = range === null ? Cost.comparison : Cost.lookup + range.vector.length * Cost.byte;
     for (let document = found.next(first); document >= 0; document = found.next(document + 1)) {
       const distance = range === null ? undefined : this.matcher.distance(range, document);
-      if (this.stillMatches(document) && !visit(document, distance)) break;
+      const isThere = !this.changes?.removed.has(document) && this.stillMatches(document);
+      if (isThere && !visit(document, distance)) break;
       if (this.budget.shouldYield(cost)) return document + 1;
     }
     return -1;

@@ -210,6 +210,18 @@ export function distanceOf(isL2: boolean, sum: number): number {
   return isL2 ? sum : 1 - sum;
 }
 
+/** The most that a kernel's sum differs from the precise one, as a share of the sum of its terms' magnitudes. */
+export function kernelError(dimensions: number): number {
+  // A lane adds once for eight floats, and each addition is off by at most 2^-24. The rest is a safety margin.
+  return (dimensions / 8 + 16) * 2 ** -23;
+}
+
+export function normOf(vector: Float32Array): number {
+  let squares = 0;
+  for (let i = 0; i < vector.length; i++) squares += (vector[i] as number) * (vector[i] as number);
+  return Math.sqrt(squares);
+}
+
 /** Reads little-endian floats as an index keeps them: for COSINE scaled to length 1, unless all are 0. */
 export function decodeVector(metric: Metric, bytes: Uint8Array, into: Float32Array): Float32Array {
   copyLong(

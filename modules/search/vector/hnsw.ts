@@ -9,8 +9,10 @@
  * Source: Malkov, Yashunin, "Efficient and robust approximate nearest neighbor search using Hierarchical Navigable
  * Small World graphs" (2016).
  */
+
 import type { RandomSource } from '../../../datatypes/random.js';
 import type { Arena, Ref } from '../../../datatypes/store/arena.js';
+import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import { GraphLinks } from './links.js';
 import { NeighborHeap, type SortedNeighbors } from './neighbor-heap.js';
 import { NO_NODE, type Nodes } from './nodes.js';
@@ -88,7 +90,10 @@ export class Graph {
       lists[layer] = neighbors;
       start = neighbors[0] as number;
     }
-    const original = lists[0]?.find((other) => this.areEqual(node, other));
+    // A tombstone gets no copies: a paused scan would miss the one that takes its row.
+    const original = lists[0]?.find(
+      (other) => (nodes.documents[other] as number) >= 0 && this.areEqual(node, other),
+    );
     if (original !== undefined) {
       links.addCopy(original, node);
       return;
@@ -154,9 +159,13 @@ export class Graph {
     return [...found];
   }
 
-  clear(): void {
+  *free(): CpuSteps {
     const { links, ofRow, size } = this.nodes;
-    for (const node of ofRow.subarray(0, size)) this.links.release((links[node] as number) >>> 0);
+    const budget = new WorkBudget();
+    for (const node of ofRow.subarray(0, size)) {
+      this.links.release((links[node] as number) >>> 0);
+      if (budget.shouldYield(Cost.lookup)) yield;
+    }
     this.entry = NO_NODE;
   }
 
@@ -254,17 +263,15 @@ export class Graph {
     return nearest;
   }
 
-  /** The entry after `node`: a neighbor on its layer, or else the highest of all other nodes. */
+  /** The entry after `node`: a neighbor on the highest layer that has one, or else any other node of the graph. */
   private successorOf(node: number, level: number): number {
     const { links, list, nodes } = this;
-    const neighbors = list.subarray(0, links.read(node, level, list));
-    const peer = neighbors.find((other) => other !== node && links.levelOf(other) === level);
-    if (peer !== undefined) return peer;
-    let highest = NO_NODE;
-    for (const other of nodes.ofRow.subarray(0, nodes.linked)) {
-      if (other !== node && links.levelOf(other) > links.levelOf(highest)) highest = other;
+    const fits = (other: number) => other !== node && links.levelOf(other) >= 0;
+    for (let layer = level; layer >= 0; layer--) {
+      const neighbor = list.subarray(0, links.read(node, layer, list)).find(fits);
+      if (neighbor !== undefined) return neighbor;
     }
-    return highest;
+    return nodes.ofRow.subarray(0, nodes.linked).find(fits) ?? NO_NODE;
   }
 
   private someCopy(first: number, test: (node: number) => boolean): boolean {

@@ -3,11 +3,16 @@
  *
  * Storing a vector is cheap, and linking it into an HNSW graph is not, so they are separate steps. The unlinked vectors
  * are the last rows, and a search scans them.
+ *
+ * Taking a vector out of the graph is as slow. A deleted one stays there as a tombstone, which has a negative number
+ * instead of a document, until `purgeNext` removes it.
  */
+
 import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
 import { NONE } from '../../../datatypes/store/arena.js';
-import { finish } from '../store/work-budget.js';
-import { BATCH, decodeVector, type Metric } from './distance.js';
+import { fewNumbers } from '../../../protocol/bytes/byte-views.js';
+import { type CpuSteps, finish } from '../store/work-budget.js';
+import { BATCH, decodeVector, kernelError, type Metric, normOf } from './distance.js';
 import { Graph } from './hnsw.js';
 import { NeighborHeap } from './neighbor-heap.js';
 import { NO_NODE, Nodes } from './nodes.js';
@@ -57,7 +62,13 @@ export class VectorIndex {
   private readonly rows: Rows;
   private readonly graph: Graph | null;
   private readonly decoded: Float32Array;
-  private readonly rowsPerStep: number;
+  readonly rowsPerStep: number;
+  /** Their numbers are -1, -2 and so on. */
+  private tombstones = 0;
+  /** No vector is longer. Only maintained for IP. */
+  private maxNorm = 1;
+  /** The decoded vectors of running queries. */
+  private readonly origins = new WeakMap<Uint8Array, Float32Array>();
 
   constructor(keyspace: Keyspace, options: VectorOptions) {
     const { arena } = keyspace;
@@ -72,7 +83,7 @@ export class VectorIndex {
   }
 
   get size(): number {
-    return this.nodes.size;
+    return this.nodes.size - this.tombstones;
   }
 
   get bytes(): number {
@@ -81,7 +92,7 @@ export class VectorIndex {
 
   /** The number of vectors that wait for `linkNext`. */
   get unlinked(): number {
-    return this.graph === null ? 0 : this.size - this.nodes.linked;
+    return this.graph === null ? 0 : this.nodes.size - this.nodes.linked;
   }
 
   /** Links one vector into the graph. Returns false if none was waiting. */
@@ -92,7 +103,7 @@ export class VectorIndex {
   }
 
   has(document: number): boolean {
-    return this.nodes.find(document) !== NO_NODE;
+    return document >= 0 && this.nodes.find(document) !== NO_NODE;
   }
 
   /**
@@ -106,7 +117,10 @@ export class VectorIndex {
     const decoded = decodeVector(this.options.metric, vector, this.decoded);
     const row = nodes.rows[nodes.find(document)];
     if (row !== undefined && rows.equals(row, decoded)) return;
-    this.remove(document);
+    // A new vector takes the place of a tombstone, so that writes cannot outrun the background.
+    if (row === undefined) this.purgeNext();
+    else this.erase(document);
+    if (this.options.metric === 'IP') this.maxNorm = Math.max(this.maxNorm, normOf(decoded) || 0);
     nodes.reserve();
     const block = graph?.allocate(this.keyspace.random) ?? NONE;
     try {
@@ -120,6 +134,30 @@ export class VectorIndex {
   }
 
   remove(document: number): void {
+    const node = this.nodes.find(document);
+    // Neither an unlinked vector nor one of several equal ones leaves a gap in the graph.
+    if (!this.nodes.isLinked(node) || this.graph?.links.nextCopy(node) !== node)
+      return this.erase(document);
+    this.countTombstones(1);
+    this.nodes.renumber(node, -this.tombstones);
+  }
+
+  /** Removes one tombstone from the graph. Returns false if there was none. */
+  purgeNext(): boolean {
+    const { tombstones } = this;
+    if (tombstones === 0) return false;
+    this.countTombstones(-1);
+    this.erase(-tombstones);
+    return true;
+  }
+
+  private countTombstones(change: number): void {
+    this.tombstones += change;
+    const linkBytes = 4 * (this.graph?.links.limit(0) ?? 0);
+    this.keyspace.arena.transientBytes += change * (this.rows.rowBytes + linkBytes);
+  }
+
+  private erase(document: number): void {
     const { graph, nodes, rows } = this;
     const own = nodes.find(document);
     if (own === NO_NODE) return;
@@ -136,10 +174,11 @@ export class VectorIndex {
     if (node !== own) nodes.renumber(own, heir);
   }
 
-  close(): void {
-    this.graph?.clear();
-    this.nodes.clear();
+  *free(): CpuSteps {
+    this.countTombstones(-this.tombstones);
     this.rows.clear();
+    yield* this.graph?.free() ?? [];
+    this.nodes.clear();
   }
 
   /**
@@ -164,8 +203,40 @@ export class VectorIndex {
 
   /** The distance that `nearest` reports; undefined if the document has no vector. */
   distanceTo(document: number, query: Uint8Array): number | undefined {
-    this.rows.measureFrom(decodeVector(this.options.metric, query, this.decoded));
+    this.measureFrom(query);
     return this.reportedDistance(document);
+  }
+
+  /** Those of some documents whose reported distance is at most `radius`. */
+  within(documents: readonly number[], query: Uint8Array, radius: number): number[] {
+    const { nodes } = this;
+    const { dimensions, metric } = this.options;
+    const origin = this.measureFrom(query);
+    const rows = fewNumbers(Int32Array, documents.length);
+    const distances = fewNumbers(Float32Array, documents.length);
+    const count = this.measureDocuments(documents, 0, documents.length, rows, distances);
+    // Products can cancel each other, so their error depends on the norms instead of the result.
+    const magnitude = metric === 'L2' ? Math.abs(radius) : 1 + this.maxNorm * normOf(origin);
+    const margin = kernelError(dimensions) * magnitude;
+    const found: number[] = [];
+    for (let i = 0; i < count; i++) {
+      const row = rows[i] as number;
+      const estimate = distances[i] as number;
+      const isCertain = Number.isFinite(estimate) && Math.abs(estimate - radius) > margin;
+      if ((isCertain ? estimate : this.rows.reportedDistance(row)) <= radius)
+        found.push(nodes.documents[nodes.ofRow[row] as number] as number);
+    }
+    return found;
+  }
+
+  private measureFrom(query: Uint8Array): Float32Array {
+    let origin = this.origins.get(query);
+    if (origin === undefined) {
+      origin = decodeVector(this.options.metric, query, new Float32Array(this.options.dimensions));
+      this.origins.set(query, origin);
+    }
+    if (!this.rows.isOrigin(origin)) this.rows.measureFrom(origin);
+    return origin;
   }
 
   private reportedDistance(document: number): number | undefined {
@@ -184,12 +255,15 @@ export class VectorIndex {
     const width = Math.max(k, efRuntime);
     const isFew = filter !== undefined && matches <= size * prefilterRatio;
     // The smaller the share of the matches, the more nodes a walk passes for each that it finds.
-    const walkCost = (ROWS_PER_FOUND_NODE * width * size) / matches;
-    if (graph !== null && !isFew && walkCost + this.unlinked < matches) {
+    const walkCost = (ROWS_PER_FOUND_NODE * width * nodes.size) / matches;
+    if (graph !== null && !isFew && walkCost + this.unlinked < (filter ? matches : nodes.size)) {
       // The scan comes first, so that the walk can find the vectors that are linked while the scan pauses.
       const unlinked = this.unlinked > 0 ? yield* this.scan(vector, query, 'unlinked') : [];
       const documentOf = (node: number) => nodes.documents[node] ?? -1;
-      const accepts = filter && ((node: number) => filter.has(documentOf(node)));
+      const accepts =
+        filter || this.tombstones > 0
+          ? (node: number) => isWanted(documentOf(node), filter)
+          : undefined;
       const steps = Math.ceil(this.rowsPerStep / ROWS_PER_FOUND_NODE);
       const found = yield* graph.search(vector, { k, width, steps, accepts });
       if (found.length === k) return [...new Set([...found.map(documentOf), ...unlinked])];
@@ -228,7 +302,7 @@ export class VectorIndex {
       ) {
         const row = documents ? (batch[i] as number) : first + i;
         const document = nodes.documents[nodes.ofRow[row] as number] as number;
-        if (taken.has(document) || filter?.has(document) === false) continue;
+        if (taken.has(document) || !isWanted(document, filter)) continue;
         if (nearest.offer(distances[i] as number, document, k)) taken.add(document);
       }
       if (left > lowest()) yield;
@@ -253,6 +327,10 @@ export class VectorIndex {
     this.rows.measure(rows, count, distances);
     return count;
   }
+}
+
+function isWanted(document: number, filter: DocumentFilter | undefined): boolean {
+  return document >= 0 && filter?.has(document) !== false;
 }
 
 /** The index of the next distance, from `from` on, that may be among the `k` nearest; `end` if there is none. */

@@ -4,8 +4,10 @@
  * Nearly all documents have one vector, which `VectorIndex` knows by the document's number. Each further one is known
  * by a slot, from `FIRST_SLOT` on.
  */
+
 import { HeapBytes } from '../../../datatypes/heap.js';
 import type { Keyspace } from '../../module.js';
+import { DocumentSet } from '../store/document-set.js';
 import { SlotLists } from '../store/slot-lists.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import {
@@ -68,6 +70,25 @@ export class VectorLists {
     return least;
   }
 
+  /** The candidates that have a vector within `radius` of the query. */
+  *within(candidates: DocumentSet, query: Uint8Array, radius: number): CpuSteps<DocumentSet> {
+    const { index, slots } = this;
+    const found = new DocumentSet(0);
+    for (let document = candidates.next(0); document >= 0; yield) {
+      const batch: number[] = [];
+      for (
+        ;
+        document >= 0 && batch.length < index.rowsPerStep;
+        document = candidates.next(document + 1)
+      ) {
+        if (slots.size === 0) batch.push(document);
+        else for (const number of this.numbersOf(document)) batch.push(number);
+      }
+      for (const number of index.within(batch, query, radius)) found.add(this.documentOf(number));
+    }
+    return found;
+  }
+
   /** As `VectorIndex.nearest`, with each document once. */
   *nearest(query: KnnQuery): CpuSteps<Neighbor[]> {
     for (let k = query.k; ; k *= WIDENING) {
@@ -107,7 +128,7 @@ export class VectorLists {
   }
 
   *free(): CpuSteps {
-    this.index.close();
+    yield* this.index.free();
     yield* this.slots.free();
     yield;
   }

@@ -80,7 +80,7 @@ export class Rows {
   private readonly arena: Arena;
   private readonly metric: Metric;
   private readonly dimensions: number;
-  private readonly rowBytes: number;
+  readonly rowBytes: number;
   /** A piece has 2^shift rows. Before them stands a copy of the origin. */
   private readonly shift: number;
   private readonly pieces: Piece[] = [];
@@ -146,6 +146,10 @@ export class Rows {
   measureFrom(vector: Float32Array): void {
     this.originVector = vector;
     this.measureFromRow(-1);
+  }
+
+  isOrigin(vector: Float32Array): boolean {
+    return this.originRow < 0 && this.originVector === vector;
   }
 
   measureFromRow(row: number): void {
