@@ -1,17 +1,10 @@
 /** The commands that take a query. */
 
 import { wrongArity } from '../../protocol/refusals/common.js';
-import type { Call, ModuleCommandSpec, ReplyWriter, Steps } from '../module.js';
+import type { Call, ModuleCommandSpec, ReplyWriter, Steps, TimeLimit } from '../module.js';
 import { indexAt, READS, type SearchCommand, searchCommand, wordsFrom } from './access.js';
-import type { AggregatePlan } from './aggregate/parser.js';
-import { runAggregate } from './aggregate/rows.js';
-import {
-  type Gather,
-  type SplitQuery,
-  splitAggregate,
-  splitSearch,
-  splitStatistics,
-} from './cluster/split-query.js';
+import { Aggregation } from './aggregation.js';
+import { type Gather, gatherStatistics, splitSearch } from './cluster/split-query.js';
 import { aggregateArgs, profileArgs, searchArgs } from './command-args.js';
 import type { IndexUse } from './dialects/dialect.js';
 import type { ReplyTarget } from './query/list-reply.js';
@@ -65,7 +58,7 @@ function* searchSteps(
 ): Steps<Outcome> {
   const result = yield* gather === null
     ? runSearch(scope, plan)
-    : onAllShards(gather, splitSearch(plan), plan.query);
+    : gather(splitSearch(plan), yield* gatherStatistics(gather, 'SEARCH_STATISTICS', plan.query));
   const answer = yield* state.dialect.searchReply(target, plan, result);
   return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
@@ -75,34 +68,19 @@ function aggregateJob(asker: Asker, scope: QueryScope, words: readonly string[])
   return {
     query: plan.query,
     words,
-    run: (where, gather) => aggregateSteps(asker, where, plan, gather),
+    run: (where, gather) => aggregateSteps(asker, new Aggregation(where, plan, words, gather)),
   };
 }
 
-function* aggregateSteps(
-  { state, target }: Asker,
-  scope: QueryScope,
-  plan: AggregatePlan,
-  gather: Gather | null,
-): Steps<Outcome> {
-  const { rows, total } = yield* gather === null
-    ? runAggregate(scope, plan)
-    : onAllShards(gather, splitAggregate(plan, scope.index.keyspace.heap, true), plan.query);
-  const answer = yield* plan.cursor === null
-    ? state.dialect.rowsReply(target, plan, rows)
-    : state.cursors.open(target, scope.index, plan, rows, plan.cursor);
-  return { answer, matchCount: total, resultCount: rows.length };
-}
-
-/** A ranked query takes two rounds. */
-function* onAllShards<Item, Result>(
-  gather: Gather,
-  split: SplitQuery<Item, Result>,
-  query: Query,
-): Steps<Result> {
-  if (query.scorer === null) return yield* gather(split);
-  const kind = split.kind === 'SEARCH' ? 'SEARCH_STATISTICS' : 'AGGREGATE_STATISTICS';
-  return yield* gather(split, yield* gather(splitStatistics(kind, query)));
+function* aggregateSteps({ state, target }: Asker, aggregation: Aggregation): Steps<Outcome> {
+  const { pipeline, plan } = aggregation;
+  if (plan.cursor !== null) {
+    const page = yield* state.cursors.read(target, state.cursors.create(aggregation, plan.cursor));
+    return { ...page, matchCount: pipeline.matchCount };
+  }
+  yield* aggregation.run();
+  const answer = yield* state.dialect.rowsReply(target, plan, pipeline.results);
+  return { answer, matchCount: pipeline.matchCount, resultCount: pipeline.results.length };
 }
 
 /** With SOMESHARDS, TIMEOUT is the time of the shards. This is that for making a result of their answers. */
@@ -145,12 +123,19 @@ function answerQuery(
   const { peer } = state;
   const gather = peer === undefined || query.isLocalOnly ? null : peer.gatherer(call, scope, words);
   const where = peer !== undefined && query.isLocalOnly ? peer.localScope(scope) : scope;
+  host.replyInSteps(
+    call,
+    counted(requests, run(where, gather), answerOf),
+    timeLimitOf(query, gather),
+  );
+}
+
+export function timeLimitOf(query: Query, gather: Gather | null): TimeLimit {
   const isPartial = gather !== null && query.allowsSomeShards;
   const timeoutMs = isPartial
     ? query.timeoutMs * (query.scorer === null ? 1 : 2) + MERGE_MS
     : query.timeoutMs;
-  const steps = counted(requests, run(where, gather), answerOf);
-  host.replyInSteps(call, steps, { timeoutMs, timedOut: TIMED_OUT });
+  return { timeoutMs, timedOut: TIMED_OUT };
 }
 
 function* counted(

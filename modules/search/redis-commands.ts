@@ -12,8 +12,9 @@ import { schemaWords } from './index/schema.js';
 import { define } from './index-commands.js';
 import { listReply } from './query/list-reply.js';
 import { tagValues } from './query/tag-values.js';
-import { scopeOf, TIMED_OUT, targetOf } from './query-commands.js';
+import { scopeOf, TIMED_OUT, targetOf, timeLimitOf } from './query-commands.js';
 import { parseAlter } from './redis/create.js';
+import type { Page } from './redis/cursors.js';
 import { leftOut } from './redis/left-out.js';
 import { ArgumentReader, failure, MAX_UINT32, unexpected } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
@@ -74,6 +75,10 @@ const tagVals = searchCommand(
   },
 );
 
+function* answerOf(reading: Steps<Page>): Steps<PendingReply> {
+  return (yield* reading).answer;
+}
+
 const cursor = searchCommand(
   {
     name: 'FT.CURSOR',
@@ -90,10 +95,15 @@ const cursor = searchCommand(
     const found = cursors.get(indexAt(call, 2, host, state, 'query'), words.count());
     const count = isRead && words.accept('COUNT') ? words.count(MAX_UINT32) : 0;
     if (words.remaining > 0) throw unexpected(words.next());
+    if (!isRead) {
+      cursors.close(found);
+      return call.reply.ok();
+    }
     found.count = count || found.count;
-    if (isRead) return host.replyInSteps(call, cursors.read(targetOf(call), found));
-    cursors.delete(found);
-    call.reply.ok();
+    const { aggregation } = found;
+    aggregation.gather &&= state.peer?.gatherer(call, aggregation.scope, aggregation.words) ?? null;
+    const steps = answerOf(cursors.read(targetOf(call), found));
+    host.replyInSteps(call, steps, timeLimitOf(aggregation.plan.query, aggregation.gather));
   },
 );
 

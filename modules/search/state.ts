@@ -101,8 +101,8 @@ export class SearchState implements ModuleState {
     const untilMs = clock.elapsedMs() + budgetMs;
     for (const index of this.registry.all) {
       while (!index.isReady) {
-        if (clock.elapsedMs() >= untilMs) return false;
         this.registry.attempt(index, () => index.backfillStep());
+        if (clock.elapsedMs() >= untilMs) return false;
       }
       if (index.schema.idleSeconds !== undefined && !this.expiry.run(index, untilMs)) return false;
     }

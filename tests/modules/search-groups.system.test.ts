@@ -1,7 +1,9 @@
 /** GROUPBY streams its rows, reads sortable fields from the index, and runs on the shards of a cluster. */
+
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { Groups } from '../../modules/search/aggregate/groups.js';
+import { Pipeline } from '../../modules/search/aggregate/pipeline.js';
 import { splitAggregate } from '../../modules/search/cluster/split-query.js';
 import { finish } from '../../modules/search/store/work-budget.js';
 import { startCluster } from '../helpers/library.js';
@@ -51,10 +53,11 @@ for (const emulate of ['valkey', 'redis']) {
         emulate,
         `ON ${on} SCHEMA ${path} AS v TEXT`,
       );
+      // With NOINDEX, a key with an invalid point stays a document.
       for (const type of types)
         await call(
           ...wordsOf(
-            `FT.CREATE ${type} ON ${on} SKIPINITIALSCAN SCHEMA ${path} AS v ${type} SORTABLE UNF`,
+            `FT.CREATE ${type} ON ${on} SKIPINITIALSCAN SCHEMA ${path} AS v ${type} SORTABLE UNF ${type === 'GEO' ? 'NOINDEX' : ''}`,
           ),
         );
       const answers = async (index) => [
@@ -110,16 +113,14 @@ t.test('a cluster forms the same groups on its shards as from their rows', async
 t.test('a shard sends groups, which merge with the rows of an earlier release', async (t) => {
   const { call, dialect, scope } = await startWithIndex(t, 'redis', 'SCHEMA n NUMERIC');
   await call('EVAL', "for n = 0, 2999 do redis.call('HSET', n, 'n', n) end", 0);
-  const split = (query, acceptsGroups) => {
-    const words = wordsOf(
-      'GROUPBY 0 REDUCE COUNT 0 REDUCE COUNT_DISTINCT 1 @n REDUCE RANDOM_SAMPLE 2 @n 600',
-    );
-    return splitAggregate(
-      dialect.parseAggregate(scope, [query, ...words]),
-      scope.index.keyspace.heap,
-      acceptsGroups,
-    );
-  };
+  const words = wordsOf(
+    'GROUPBY 0 REDUCE COUNT 0 REDUCE COUNT_DISTINCT 1 @n REDUCE RANDOM_SAMPLE 2 @n 600',
+  );
+  const planOf = (query) => dialect.parseAggregate(scope, [query, ...words]);
+  const { heap } = scope.index.keyspace;
+  const pipeline = new Pipeline(planOf('*').stages, heap);
+  const split = (query, acceptsGroups) =>
+    splitAggregate(planOf(query), heap, { acceptsGroups }, pipeline);
   const parts = [split('@n<1000', false), split('@n>=1000', true)].map((one) =>
     finish(one.run(scope)),
   );
@@ -127,9 +128,12 @@ t.test('a shard sends groups, which merge with the rows of an earlier release', 
     parts.map(({ items }) => items.length),
     [1000, 2],
   );
-  const { rows, total } = finish(split('*', true).merge(parts));
-  const [count, distinct, sample] = rows[0].values.slice(-3);
-  t.strictSame([total, count, distinct, new Set(sample).size], [3000, 3000, 3000, 600]);
+  finish(split('*', true).merge(parts));
+  const [count, distinct, sample] = finish(pipeline.end())[0].values.slice(-3);
+  t.strictSame(
+    [pipeline.matchCount, count, distinct, new Set(sample).size],
+    [3000, 3000, 3000, 600],
+  );
   const fromFirst = sample.filter((n) => n < 1000).length;
   t.ok(Math.abs(fromFirst - 200) < 70, 'each shard contributes to a sample by its size');
 });

@@ -1,4 +1,5 @@
 /** Passes rows through the stages of FT.AGGREGATE in batches, as they are loaded. */
+
 import type { HeapGuard } from '../../../datatypes/heap.js';
 import { type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import { Groups } from './groups.js';
@@ -8,31 +9,46 @@ import {
   Evaluation,
   Limit,
   type RunningStage,
+  rowsNeededBy,
   Sorting,
 } from './stages.js';
-
-export interface AggregateResult {
-  /** The number of matches. */
-  readonly total: number;
-  readonly rows: readonly AggregateRow[];
-}
+import type { RowValue } from './values.js';
 
 export class Pipeline {
+  /** The number of documents that match the query, including those that were not loaded. */
+  matchCount = 0;
+  /** Rows beyond this many cannot affect the result. */
+  readonly maxRows: number;
+  /** The rows that have left the last stage. A cursor removes them as they come. */
+  readonly results: AggregateRow[] = [];
   /** The first GROUPBY, if only APPLY and FILTER precede it. Each shard can then run the stages up to it by itself. */
   readonly firstGroups: Groups | null;
   private readonly stages: readonly RunningStage[];
-  private readonly results: AggregateRow[] = [];
 
   constructor(stages: readonly AggregateStage[], heap: HeapGuard) {
     const budget = new WorkBudget();
-    this.stages = stages.map((stage) => {
+    this.maxRows = rowsNeededBy(stages);
+    this.stages = stages.map((stage, i) => {
       if (stage.kind === 'limit') return new Limit(stage, budget);
-      if (stage.kind === 'sort') return new Sorting(stage, budget);
+      if (stage.kind === 'sort')
+        return new Sorting(stage, budget, rowsNeededBy(stages.slice(i + 1)));
       if (stage.kind === 'group') return new Groups(stage, budget, heap);
       return new Evaluation(stage, budget);
     });
     const first = this.stages.find((stage) => !(stage instanceof Evaluation));
     this.firstGroups = first instanceof Groups ? first : null;
+  }
+
+  /** Whether further rows cannot affect the result. */
+  get isSatisfied(): boolean {
+    return (
+      this.maxRows === 0 || this.stages.some((stage) => stage instanceof Limit && stage.isReached)
+    );
+  }
+
+  /** See `RunningStage.discards`. */
+  discards(values: readonly RowValue[]): boolean {
+    return this.stages[0]?.discards?.(values) === true;
   }
 
   /** The stages may modify the rows. */

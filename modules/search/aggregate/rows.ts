@@ -9,7 +9,7 @@ import { Cost, type CpuSteps } from '../store/work-budget.js';
 import { formatNumber, parseNumber } from '../syntax/numbers.js';
 import { type PendingReply, writeName } from '../syntax/replies.js';
 import type { AggregatePlan, RowColumn } from './parser.js';
-import { type AggregateResult, Pipeline } from './pipeline.js';
+import type { Pipeline } from './pipeline.js';
 import type { AggregateRow } from './stages.js';
 import { asNumber, asText, type RowValue } from './values.js';
 
@@ -45,14 +45,8 @@ function readerOf(
   return textReader(index, source, valueForm, matches.budget);
 }
 
-export function* runAggregate(scope: QueryScope, plan: AggregatePlan): CpuSteps<AggregateResult> {
-  const pipeline = new Pipeline(plan.stages, scope.index.keyspace.heap);
-  const total = yield* loadRows(scope, plan, pipeline);
-  return { total, rows: yield* pipeline.end() };
-}
-
-/** Adds a row for each match to a pipeline: by distance, or in the order of the documents' numbers. Returns their count. */
-export function loadRows(scope: QueryScope, plan: AggregatePlan, into: Pipeline): CpuSteps<number> {
+/** Adds the rows that a pipeline needs: by distance, or in the order of the documents' numbers. */
+export function loadRows(scope: QueryScope, plan: AggregatePlan, into: Pipeline): CpuSteps {
   return withMatches(scope, plan.query, (matches) => streamRows(scope.index, plan, matches, into));
 }
 
@@ -61,29 +55,38 @@ function* streamRows(
   plan: AggregatePlan,
   matches: Matches,
   into: Pipeline,
-): CpuSteps<number> {
+): CpuSteps {
   const { budget } = matches;
   const readers = plan.columns.map((column) => readerOf(index, column, plan, matches));
   // GROUPBY drops the fields of `LOAD *`. Those that stages use have columns.
   const loadsAll = plan.loadsAll && !plan.stages.some(({ kind }) => kind === 'group');
-  const cost = (loadsAll ? Cost.document : Cost.lookup) + readers.length;
+  const cost =
+    readers.length +
+    Math.max(Cost.lookup, plan.stages[0]?.kind === 'sort' ? plan.stages[0].cost : 0);
   let batch: AggregateRow[] = [];
+  let left = into.maxRows;
+  into.matchCount += matches.count;
   const steps = matches.visit((document, distance) => {
-    if (loadsAll && !index.open(document)) return true;
-    const fields = loadsAll ? index.source.everything() : undefined;
-    const key = distance === undefined ? '' : index.documents.keyOf(document);
     const values = readers.map((read) => read(document, distance));
-    batch.push({ key, distance, values, fields });
     budget.spend(cost);
-    budget.copied(fields ?? values);
-    return true;
+    budget.copied(values);
+    if (into.discards(values)) return --left > 0;
+    let fields: string[] | undefined;
+    if (loadsAll) {
+      if (!index.open(document)) return true;
+      fields = index.source.everything();
+      budget.spend(Cost.document);
+      budget.copied(fields);
+    }
+    const key = distance === undefined ? '' : index.documents.keyOf(document);
+    batch.push({ key, distance, values, fields });
+    return --left > 0;
   });
   // Each step of the visit loads one batch.
-  for (let total = 0; ; yield) {
+  for (; !into.isSatisfied; yield) {
     const { done } = steps.next();
-    total += batch.length;
     yield* into.add(batch);
-    if (done) return total;
+    if (done) return;
     batch = [];
   }
 }

@@ -44,10 +44,21 @@ export type AggregateStage = (
 
 export type StageOf<Kind> = AggregateStage & { kind: Kind };
 
+/** How many leading rows can affect the result of some stages. */
+export function rowsNeededBy(stages: readonly AggregateStage[]): number {
+  return stages.reduceRight((needed, stage) => {
+    if (stage.kind === 'limit')
+      return stage.count && needed && stage.first + Math.min(stage.count, needed);
+    return stage.kind === 'apply' || needed === 0 ? needed : Infinity;
+  }, Infinity);
+}
+
 /** The state of a stage during one query. */
 export interface RunningStage {
   /** Takes the next rows, and returns those that it can pass on immediately. */
   add(rows: readonly AggregateRow[]): CpuSteps<AggregateRow[]>;
+  /** Takes the next row only if it would discard it, so that the row need not be loaded in full. */
+  discards?(values: readonly RowValue[]): boolean;
   /** After the last rows: returns what it has held back. */
   end?(): CpuSteps<AggregateRow[]>;
 }
@@ -85,6 +96,16 @@ export class Limit implements RunningStage {
     this.budget = budget;
   }
 
+  get isReached(): boolean {
+    return this.seen >= this.stage.first + this.stage.count;
+  }
+
+  discards(): boolean {
+    if (this.seen >= this.stage.first) return false;
+    this.seen++;
+    return true;
+  }
+
   *add(rows: readonly AggregateRow[]): CpuSteps<AggregateRow[]> {
     const start = this.stage.first - this.seen;
     this.seen += rows.length;
@@ -100,7 +121,7 @@ interface SortedRow {
 }
 
 /** Rows without a value come last in both directions. Equal rows keep their order. */
-function rowOrder(keys: readonly SortKey[]): (a: SortedRow, b: SortedRow) => number {
+function rowOrder(keys: readonly SortKey[]): (a: Omit<SortedRow, 'row'>, b: SortedRow) => number {
   return (a, b) => {
     for (let i = 0; i < keys.length; i++) {
       const [x, y] = [a.values[i], b.values[i]];
@@ -117,12 +138,21 @@ export class Sorting implements RunningStage {
   private readonly stage: StageOf<'sort'>;
   private readonly budget: WorkBudget;
   private readonly top: TopK<SortedRow>;
+  private readonly order: ReturnType<typeof rowOrder>;
   private seen = 0;
 
-  constructor(stage: StageOf<'sort'>, budget: WorkBudget) {
+  constructor(stage: StageOf<'sort'>, budget: WorkBudget, needed: number) {
     this.stage = stage;
     this.budget = budget;
-    this.top = new TopK(stage.max, rowOrder(stage.keys));
+    this.order = rowOrder(stage.keys);
+    this.top = new TopK<SortedRow>(Math.min(stage.max, needed), this.order);
+  }
+
+  discards(row: readonly RowValue[]): boolean {
+    const { last } = this.top;
+    if (last === undefined) return false;
+    const values = this.stage.keys.map(({ expression }) => expression(row));
+    return this.order({ position: this.seen, values }, last) > 0;
   }
 
   *add(rows: readonly AggregateRow[]): CpuSteps<AggregateRow[]> {

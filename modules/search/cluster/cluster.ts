@@ -20,7 +20,7 @@ import { CatalogGossip, type CatalogMessage } from './gossip.js';
 import { type IndexMessage, noAnswer, partsOf } from './messages.js';
 import { answerAboutIndex, deleteOwnDocuments, type ShardParts } from './shard.js';
 import { KeyFilter, type Share, sharesOf } from './shares.js';
-import type { Gather } from './split-query.js';
+import { ALL_ACCEPTED, type Gather } from './split-query.js';
 
 export class SearchCluster implements ModulePeer {
   readonly gossip: CatalogGossip;
@@ -78,7 +78,7 @@ export class SearchCluster implements ModulePeer {
       call.mayBlock,
       call.is(0, 'ft.profile'),
     ];
-    return (split, statistics) => {
+    return (split, statistics, slots) => {
       const { kind, query } = split;
 
       let index: CatalogEntry | undefined;
@@ -92,7 +92,7 @@ export class SearchCluster implements ModulePeer {
           words,
           share,
           emulate: host.emulate,
-          acceptsGroups: true,
+          ...ALL_ACCEPTED,
           ...(statistics && { statistics }),
         };
         return { body: JSON.stringify(message), caller, timeoutMs: query.timeoutMs };
@@ -103,7 +103,7 @@ export class SearchCluster implements ModulePeer {
         split,
         mayWait,
         requestFor,
-      }).run();
+      }).run(slots);
     };
   }
 

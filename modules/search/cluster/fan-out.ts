@@ -46,11 +46,11 @@ export function* answerShare<Item>(
 ): Steps<ShardAnswer<Item>> {
   function* run(plan: ReturnType<typeof planFor>) {
     const filter = new KeyFilter(scope.index.database, plan, share.counted);
-    const { accepts } = filter;
+    const { accepts, fewKeys } = filter;
     const part =
       plan.served.length === 0
         ? { total: 0, items: [] }
-        : yield* split.run({ ...scope, ...(accepts && { accepts }) });
+        : yield* split.run({ ...scope, ...(accepts && { accepts, fewKeys }) });
     return { ...part, passed: filter.passed };
   }
   yield* scope.index.whileOpen(scope.index.catchUp());
@@ -88,10 +88,13 @@ export class FanOut<Item, Result> {
     this.parts = parts;
   }
 
-  *run(): Steps<Result> {
+  *run([from, to]: SlotRange = [0, SLOT_COUNT - 1]): Steps<Result> {
     const { cluster, scope, split } = this.parts;
     const { state } = cluster;
-    let shares = sharesOf(state, slotsOf(scope.index.schema));
+    const slots = slotsOf(scope.index.schema).map(
+      ([first, last]): SlotRange => [Math.max(first, from), Math.min(last, to)],
+    );
+    let shares = sharesOf(state, slots);
     for (let round = 0; shares.length > 0; round++) {
       if (round === MAX_ROUNDS) {
         this.miss(NO_OWNER);

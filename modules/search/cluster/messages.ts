@@ -8,24 +8,22 @@ import type { CorpusStatistics } from '../query/ranking.js';
 import { failure } from '../syntax/arguments.js';
 import type { CatalogEntry } from './catalog.js';
 import type { Share } from './shares.js';
-import type { SplitKind } from './split-query.js';
+import type { AcceptedItems, SplitKind } from './split-query.js';
 
 /** The index comes whole: a node that has not heard of it learns of it, and one that has another refuses. */
 export type IndexMessage = { readonly index: CatalogEntry } & (
-  | {
+  | (AcceptedItems & {
       readonly type: 'query';
       readonly kind: SplitKind;
       /** The dialect of `words`. Nodes of earlier releases send none. */
       readonly emulate?: Emulated;
       readonly statistics?: CorpusStatistics;
-      /** Whether the sender can merge the groups of FT.AGGREGATE. Nodes of earlier releases expect rows. */
-      readonly acceptsGroups?: boolean;
       /** Whether the command is FT.PROFILE, which the caller's rights are checked for. */
       readonly isProfiled: boolean;
       /** The request's words after the name of the index. */
       readonly words: readonly string[];
       readonly share: Share;
-    }
+    })
   | { readonly type: 'info' }
   | {
       readonly type: 'delete';

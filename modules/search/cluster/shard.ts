@@ -18,6 +18,7 @@ import type { CatalogGossip } from './gossip.js';
 import { absent, type IndexMessage } from './messages.js';
 import { slotOf } from './shares.js';
 import {
+  type AcceptedItems,
   type SplitKind,
   type SplitQuery,
   splitAggregate,
@@ -58,10 +59,10 @@ export function* answerAboutIndex(
   }
   const { isProfiled, kind, share, words } = message;
   if (!share.slots.every(([first, last]) => first >= 0 && last < SLOT_COUNT)) throw INVALID_SHARE;
-  const { acceptsGroups = false, emulate = 'valkey', statistics } = message;
+  const { emulate = 'valkey', statistics } = message;
   allow(isProfiled ? 'ft.profile' : `ft.${kind.replace('_STATISTICS', '').toLowerCase()}`, 'read');
   const scope = { index, settings: host.settings, ...(statistics && { statistics }) };
-  const split = splitOf(kind, DIALECTS[emulate], scope, words, acceptsGroups);
+  const split = splitOf(kind, DIALECTS[emulate], scope, words, message);
   return yield* packAnswer(
     split,
     yield* answerShare(cluster.state, scope, split, share),
@@ -74,7 +75,7 @@ function splitOf(
   dialect: Dialect,
   scope: QueryScope,
   words: readonly string[],
-  acceptsGroups: boolean,
+  accepted: AcceptedItems,
 ): SplitQuery<unknown, unknown> {
   switch (kind) {
     case 'SEARCH':
@@ -83,7 +84,7 @@ function splitOf(
       return splitAggregate(
         dialect.parseAggregate(scope, words),
         scope.index.keyspace.heap,
-        acceptsGroups,
+        accepted,
       );
     case 'SEARCH_STATISTICS':
       return splitStatistics(kind, dialect.parseSearch(scope, words).query);

@@ -7,9 +7,10 @@
  * A slot in MIGRATING state has keys on both sides, and they only move forward. So its source answers first, and then
  * its target, without the keys that the source has counted.
  */
+
 import type { ClusterState } from '../../../cluster/state.js';
 import type { Database } from '../../../datatypes/keyspace/database.js';
-import { countKeysInSlot } from '../../../datatypes/keyspace/slot-keys.js';
+import { countKeysInSlot, visitKeysInSlot } from '../../../datatypes/keyspace/slot-keys.js';
 import {
   endOfRun,
   hasSlot,
@@ -19,6 +20,10 @@ import {
 } from '../../../datatypes/keyspace/slot-set.js';
 import { keySlot, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import type { QueryScope } from '../query/matches.js';
+
+/** The keys of one slot are listed in one step. */
+const MAX_LISTED_KEYS = 16_384;
 
 export interface Share {
   /** The ID of the node to ask; empty for slots without an owner. */
@@ -99,6 +104,7 @@ export function planFor(state: ClusterState, share: Share): SharePlan {
 export class KeyFilter {
   /** Undefined if all keys count. */
   readonly accepts: ((key: Uint8Array) => boolean) | undefined;
+  readonly fewKeys: QueryScope['fewKeys'];
   private readonly plan: SharePlan;
   private readonly counted: Set<string>;
 
@@ -112,6 +118,10 @@ export class KeyFilter {
     )
       return;
     const [served, migrated, before] = [setOf(plan.served), setOf(open), new Set(counted)];
+    this.fewKeys = (max) =>
+      countKeys(database, plan.served) < Math.min(max, MAX_LISTED_KEYS)
+        ? keysIn(database, plan.served)
+        : null;
     this.accepts = (key) => {
       const slot = keySlot(key, 0, key.length);
       if (!hasSlot(served, slot)) return false;
@@ -148,4 +158,17 @@ function countKeys(database: Database, ranges: readonly SlotRange[]): number {
     for (let slot = first; slot <= last; slot++) count += countKeysInSlot(database, slot);
   }
   return count;
+}
+
+function* keysIn(database: Database, ranges: readonly SlotRange[]): Generator<string, void> {
+  for (const [first, last] of ranges) {
+    for (let slot = first; slot <= last; slot++) {
+      const keys: string[] = [];
+      visitKeysInSlot(database, slot, countKeysInSlot(database, slot), (entry) => {
+        const key = database.keyspace.entries.key(entry);
+        keys.push(toLatin1(key, 0, key.length));
+      });
+      yield* keys;
+    }
+  }
 }

@@ -1,10 +1,11 @@
 /** What one shard contributes to a query, how it travels, and how the contributions become one result. */
 
 import type { HeapGuard } from '../../../datatypes/heap.js';
-import type { Pause } from '../../work.js';
+import { SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
+import type { Pause, Steps } from '../../work.js';
 import type { PartialGroup } from '../aggregate/groups.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
-import { type AggregateResult, Pipeline } from '../aggregate/pipeline.js';
+import { Pipeline } from '../aggregate/pipeline.js';
 import { loadRows } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import type { RowValue } from '../aggregate/values.js';
@@ -22,6 +23,7 @@ import {
 import { tagValues } from '../query/tag-values.js';
 import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
+import { RowSelection } from './row-selection.js';
 
 export interface ShardResult<Item> {
   /** The number of matches. */
@@ -43,10 +45,11 @@ export interface SplitQuery<Item, Result> {
   merge(parts: readonly ShardResult<Item>[]): CpuSteps<Result>;
 }
 
-/** Runs a query on all shards. */
+/** Runs a query on all shards, or on those of some slots. */
 export type Gather = <Item, Result>(
   split: SplitQuery<Item, Result>,
   statistics?: CorpusStatistics,
+  slots?: SlotRange,
 ) => Generator<Pause, Result>;
 
 /** JSON has no undefined, no infinity, no NaN and no -0. Such a number is its text in an array, and a list follows a null. */
@@ -131,46 +134,92 @@ function unpackAggregateItem(packed: PackedRow | PackedGroup): AggregateItem {
   };
 }
 
+/** What the node that merges FT.AGGREGATE takes instead of all rows. Nodes of earlier releases take less. */
+export interface AcceptedItems {
+  readonly acceptsGroups?: boolean;
+  /** Only the rows that can pass FILTER, SORTBY and LIMIT. Earlier releases have another default size for SORTBY. */
+  readonly acceptsSelection?: boolean;
+}
+
+export const ALL_ACCEPTED: AcceptedItems = { acceptsGroups: true, acceptsSelection: true };
+
 /**
- * A shard sends its groups if it can form them by itself, and otherwise all its rows, as shards of earlier releases
- * always do. The remaining stages run on the node that the client has asked.
- *
- * @param acceptsGroups - Whether that node can merge groups.
+ * A shard sends its groups if it can form them by itself, and otherwise its rows. The node that the client has asked
+ * merges them `into` its pipeline, and gets the number of items.
  */
 export function splitAggregate(
   plan: AggregatePlan,
   heap: HeapGuard,
-  acceptsGroups: boolean,
-): SplitQuery<AggregateItem, AggregateResult> {
-  const { query, stages } = plan;
+  { acceptsGroups, acceptsSelection }: AcceptedItems,
+  into = new Pipeline(plan.stages, heap),
+): SplitQuery<AggregateItem, number> {
+  const { query } = plan;
+  // No stage can run before the nearest neighbors of the whole cluster are known.
+  const stages = query.knn === null ? plan.stages : [];
   return {
     kind: 'AGGREGATE',
     query,
 
     *run(scope) {
       const grouping = new Pipeline(stages, heap);
-      const groups = acceptsGroups && query.knn === null ? grouping.firstGroups : null;
-      const pipeline = groups === null ? new Pipeline([], heap) : grouping;
-      const total = yield* loadRows(scope, plan, pipeline);
-      return { total, items: yield* groups?.partials() ?? pipeline.end() };
+      const groups = acceptsGroups ? grouping.firstGroups : null;
+      const pipeline =
+        groups === null ? new RowSelection(acceptsSelection ? stages : [], heap) : grouping;
+      yield* loadRows(scope, plan, pipeline);
+      return { total: pipeline.matchCount, items: yield* groups?.partials() ?? pipeline.end() };
     },
     pack: packAggregateItem,
     unpack: unpackAggregateItem,
     *merge(parts) {
-      const pipeline = new Pipeline(stages, heap);
-      if (query.knn !== null) {
-        const nearest = yield* firstOf(joined(parts) as AggregateRow[], query.knn.k, byDistance);
-        yield* pipeline.add(nearest);
-        return { total: nearest.length, rows: yield* pipeline.end() };
+      into.matchCount += Math.min(totalOf(parts), query.knn?.k ?? Infinity);
+      if (query.knn !== null)
+        yield* into.add(yield* firstOf(joined(parts) as AggregateRow[], query.knn.k, byDistance));
+      for (const { items } of query.knn === null ? parts : []) {
+        if (into.firstGroups !== null && areGroups(items)) yield* into.firstGroups.merge(items);
+        else yield* into.add(items as AggregateRow[]);
       }
-      for (const { items } of parts) {
-        if (pipeline.firstGroups !== null && areGroups(items))
-          yield* pipeline.firstGroups.merge(items);
-        else yield* pipeline.add(items as AggregateRow[]);
-      }
-      return { total: totalOf(parts), rows: yield* pipeline.end() };
+      return parts.reduce((sum, { items }) => sum + items.length, 0);
     },
   };
+}
+
+/** Each fetch of a cursor runs the query again, so it aims at this many rows even if pages are smaller. */
+const MIN_FETCHED_ROWS = 256;
+const MAX_RANGE_GROWTH = 4;
+
+/**
+ * Adds the rows of all shards to a pipeline. A cursor fetches one range of slots at a time, sized by the rows of the last
+ * one. Shards therefore keep no state for it, and slots may move between two pages.
+ */
+export function* gatherRows(
+  gather: Gather,
+  plan: AggregatePlan,
+  heap: HeapGuard,
+  into: Pipeline,
+): Steps<void> {
+  const { cursor, query, stages } = plan;
+  const statistics = yield* gatherStatistics(gather, 'AGGREGATE_STATISTICS', query);
+  const split = splitAggregate(plan, heap, ALL_ACCEPTED, into);
+  const needsAllRows =
+    query.knn !== null || stages.some(({ kind }) => kind === 'sort' || kind === 'group');
+  // With SOMESHARDS, each fetch would wait for the same silent shard.
+  if (cursor === null || needsAllRows || query.allowsSomeShards)
+    return void (yield* gather(split, statistics));
+  const wanted = Math.max(cursor.count, MIN_FETCHED_ROWS);
+  for (let first = 0, width = 1; first < SLOT_COUNT && !into.isSatisfied; yield) {
+    const fetched = yield* gather(split, statistics, [first, first + width - 1]);
+    first += width;
+    width = Math.ceil(width * Math.min(wanted / fetched, MAX_RANGE_GROWTH));
+  }
+}
+
+/** A ranked query takes two rounds. */
+export function* gatherStatistics(
+  gather: Gather,
+  kind: SplitKind,
+  query: Query,
+): Steps<CorpusStatistics | undefined> {
+  return query.scorer === null ? undefined : yield* gather(splitStatistics(kind, query));
 }
 
 function areGroups(items: readonly AggregateItem[]): items is readonly PartialGroup[] {

@@ -39,7 +39,7 @@ export class BackfillScan {
     }
     // A key can belong to hundreds of indexes.
     for (let offers = 0; batch.length > 0 && offers < MAX_OFFERS_PER_STEP; this.scanned++) {
-      const key = batch.shift() as string;
+      const key = batch.pop() as string;
       const members = this.members.covering(key);
       const entry = members.size > 0 ? database.entryOf(scratch.of(key), 0, key.length) : NONE;
       if (entry === NONE) continue;

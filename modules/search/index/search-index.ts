@@ -14,7 +14,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { Documents } from '../store/documents.js';
-import { NameStack } from '../store/name-stack.js';
+import { NameQueue } from '../store/name-queue.js';
 import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
 import type { CpuSteps } from '../store/work-budget.js';
@@ -89,7 +89,7 @@ export class SearchIndex {
   private lapsedAtMs = -Infinity;
   private backfill: Backfill | null = null;
   /** Keys that were scanned, and are still to be indexed. They accumulate while another index advances the scan. */
-  private readonly pending: NameStack;
+  private readonly pending: NameQueue;
 
   constructor(schema: Schema, rules: MatchingRules, database: Database, source: DocumentReader) {
     const { keyspace } = database;
@@ -106,7 +106,7 @@ export class SearchIndex {
       field instanceof VectorFieldIndex ? field.vectors.index : [],
     );
     this.deadlines = new NumberIndex(keyspace.arena);
-    this.pending = new NameStack(keyspace.arena);
+    this.pending = new NameQueue(keyspace.arena);
   }
 
   private newFieldIndex(field: Field): FieldIndex {
@@ -328,7 +328,7 @@ export class SearchIndex {
   /** Indexes one key, or scans for the next few. */
   backfillStep(): void {
     const scan = this.backfill?.scan;
-    const key = this.pending.pop();
+    const key = this.pending.shift();
     if (key !== undefined) this.updateOrSkip(key);
     else if (scan?.isDone === false) scan.step(this.database);
     if (scan?.isDone && this.pending.size === 0) this.endBackfill();

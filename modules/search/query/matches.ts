@@ -24,6 +24,8 @@ export interface QueryScope {
   readonly settings: SearchSettings;
   /** Whether a key counts, e.g. by its slot. It is asked before counting, KNN, sorting and LIMIT. */
   readonly accepts?: (key: Uint8Array) => boolean;
+  /** Lists the keys that `accepts` may accept. Null unless there are fewer than `max`. */
+  readonly fewKeys?: ((max: number) => Iterable<string> | null) | undefined;
   /** The statistics of the whole cluster, for ranking. Default: those of this server. */
   readonly statistics?: CorpusStatistics;
 }
@@ -179,6 +181,8 @@ export class Matches implements DocumentWatcher {
     const { matcher, budget } = this;
     const { accepts } = this.scope;
     const set = yield* this.evaluator.run(this.filter);
+    const keys = this.scope.fewKeys?.(set.size / 2);
+    if (keys) set.intersect(yield* this.documentsOf(keys));
     for (let at = accepts ? set.next(0) : -1; at >= 0; at = set.next(at + 1)) {
       if (!this.changes?.unjudged.has(at) && !this.isAccepted(at)) set.delete(at);
       if (budget.shouldYield(Cost.lookup)) yield;
@@ -195,6 +199,17 @@ export class Matches implements DocumentWatcher {
       else set.delete(document);
       if (budget.shouldYield(matcher.work)) yield;
     }
+  }
+
+  private *documentsOf(keys: Iterable<string>): CpuSteps<DocumentSet> {
+    const { documents } = this.scope.index;
+    const set = documents.newSet();
+    for (const key of keys) {
+      const document = documents.find(key);
+      if (document >= 0) set.add(document);
+      if (this.budget.shouldYield(Cost.lookup)) yield;
+    }
+    return set;
   }
 
   private *nearest({ efRuntime, field, k, vector }: Knn): CpuSteps<Match[]> {

@@ -1,11 +1,13 @@
-/** The rows that FT.AGGREGATE … WITHCURSOR has not yet sent. They are those of the moment of the query. */
-import type { Keyspace } from '../../module.js';
+/** The cursors of FT.AGGREGATE. Each is a suspended aggregation, with the rows that it has produced but not yet sent. */
+import Denque from 'denque';
+import type { Keyspace, Steps } from '../../module.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import type { RowValue } from '../aggregate/values.js';
+import type { Aggregation } from '../aggregation.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { ReplyTarget } from '../query/list-reply.js';
-import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
+import { Cost, WorkBudget } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import type { PendingReply } from '../syntax/replies.js';
 import { redisRowsReply } from './replies.js';
@@ -13,18 +15,32 @@ import { redisRowsReply } from './replies.js';
 /** The most cursors of one index. */
 export const MAX_CURSORS = 128;
 const BYTES_PER_VALUE = 48;
+/** For each document of the index: a few bitmaps of a suspended query, and the scores of a ranked one. */
+const BYTES_PER_DOCUMENT = { unranked: 1 / 2, ranked: 14 };
+/** Cursors may hold this share of `maxmemory` even if none is free, which is the normal state of a cache. */
+const RESERVED_SHARE = 0.1;
+const TOO_LARGE = failure(
+  "OOM the rows of this cursor do not fit in 'maxmemory'. Use LIMIT, or close other cursors",
+);
 
 interface Cursor {
   readonly id: number;
   readonly index: SearchIndex;
-  readonly plan: AggregatePlan;
-  readonly rows: readonly AggregateRow[];
-  readonly maxIdleMs: number;
-  /** The heap that the cursor's rows take. */
-  readonly bytes: number;
+  readonly aggregation: Aggregation;
+  /** Null after the last row has been produced. */
+  steps: Steps<void> | null;
+  readonly rows: Denque<AggregateRow>;
+  rowBytes: number;
+  /** What it is counted with while it is idle. */
+  bytes: number;
   count: number;
-  sent: number;
+  readonly maxIdleMs: number;
   expiresAtMs: number;
+}
+
+export interface Page {
+  readonly answer: PendingReply;
+  readonly resultCount: number;
 }
 
 function bytesOf(value: RowValue): number {
@@ -33,9 +49,38 @@ function bytesOf(value: RowValue): number {
   return BYTES_PER_VALUE + (typeof value === 'string' ? value.length : 0);
 }
 
+/** Resumes the aggregation until it has produced a page. */
+function* nextRows(cursor: Cursor): Steps<AggregateRow[]> {
+  const { aggregation, count, index, rows } = cursor;
+  const { results } = aggregation.pipeline;
+  const budget = new WorkBudget();
+  // Documents may have expired since the last page.
+  if (aggregation.gather === null) yield* index.catchUp();
+  while (cursor.steps !== null && rows.length + results.length < count) {
+    const step = cursor.steps.next();
+    if (step.done) cursor.steps = null;
+    else yield step.value;
+  }
+  for (const row of results.splice(0)) {
+    rows.push(row);
+    cursor.rowBytes += bytesOf([row.values, row.fields]);
+    if (budget.shouldYield(Cost.lookup)) yield;
+  }
+  const page: AggregateRow[] = [];
+  while (page.length < count && rows.length > 0) {
+    const row = rows.shift() as AggregateRow;
+    page.push(row);
+    cursor.rowBytes -= bytesOf([row.values, row.fields]);
+    if (budget.shouldYield(Cost.lookup)) yield;
+  }
+  return page;
+}
+
 export class Cursors {
   private readonly keyspace: Keyspace;
+  /** The idle cursors, and their memory. */
   private readonly byId = new Map<number, Cursor>();
+  private bytes = 0;
 
   constructor(keyspace: Keyspace) {
     this.keyspace = keyspace;
@@ -46,36 +91,23 @@ export class Cursors {
     return [...this.byId.values()].filter((cursor) => cursor.index === index).length;
   }
 
-  /** Keeps rows, and makes the reply with the first of them. */
-  *open(
-    target: ReplyTarget,
-    index: SearchIndex,
-    plan: AggregatePlan,
-    rows: readonly AggregateRow[],
-    { count, maxIdleMs }: NonNullable<AggregatePlan['cursor']>,
-  ): CpuSteps<PendingReply> {
-    const { heap, random } = this.keyspace;
-    const budget = new WorkBudget();
-    let bytes = 0;
-    for (const { fields, values } of rows.length < count ? [] : rows) {
-      bytes += bytesOf([values, fields]);
-      if (budget.shouldYield(Cost.lookup)) yield;
-    }
-    if (this.countOf(index) >= MAX_CURSORS) throw failure('Too many cursors allocated for index');
-    heap.retain(bytes);
+  /** Returns a cursor that must be read next. */
+  create(aggregation: Aggregation, options: NonNullable<AggregatePlan['cursor']>): Cursor {
+    const { index } = aggregation.scope;
     let id = 0;
-    while (id === 0 || this.byId.has(id)) id = random.int(2 ** 31);
-    return yield* this.read(target, {
+    while (id === 0 || this.byId.has(id)) id = this.keyspace.random.int(2 ** 31);
+    const steps = aggregation.run();
+    return {
+      ...options,
       id,
       index,
-      plan,
-      rows,
-      maxIdleMs,
-      bytes,
-      count,
-      sent: 0,
+      aggregation,
+      steps,
+      rows: new Denque(),
+      rowBytes: 0,
+      bytes: 0,
       expiresAtMs: 0,
-    });
+    };
   }
 
   /** @throws {Refusal} When the index has no such cursor. */
@@ -87,34 +119,69 @@ export class Cursors {
   }
 
   /** As in Redis, a cursor ends with the first reply that is not full. */
-  *read(target: ReplyTarget, cursor: Cursor): CpuSteps<PendingReply> {
-    const rows = cursor.rows.slice(cursor.sent, cursor.sent + cursor.count);
-    const goesOn = rows.length === cursor.count;
-    // If the reply fails, its rows must not be skipped in silence.
-    this.delete(cursor);
-    const writeRows = yield* redisRowsReply(target, cursor.plan, rows);
-    cursor.sent += rows.length;
-    cursor.expiresAtMs = this.keyspace.clock.now() + cursor.maxIdleMs;
-    if (goesOn) {
-      this.byId.set(cursor.id, cursor);
-      this.keyspace.arena.outsideBytes += cursor.bytes;
+  *read(target: ReplyTarget, cursor: Cursor): Steps<Page> {
+    this.release(cursor);
+    try {
+      const rows = yield* cursor.index.whileOpen(nextRows(cursor));
+      const writeRows = yield* redisRowsReply(target, cursor.aggregation.plan, rows);
+      const goesOn = rows.length === cursor.count;
+      if (goesOn) this.keep(cursor);
+      const answer: PendingReply = (reply) => {
+        reply.array(2);
+        writeRows(reply);
+        reply.integer(goesOn ? cursor.id : 0);
+      };
+      return { answer, resultCount: rows.length };
+    } finally {
+      // A failed read also ends the cursor, so that its rows are not skipped in silence.
+      if (!this.byId.has(cursor.id)) this.close(cursor);
     }
-    return (reply) => {
-      reply.array(2);
-      writeRows(reply);
-      reply.integer(goesOn ? cursor.id : 0);
-    };
   }
 
-  delete({ bytes, id }: Cursor): void {
-    if (this.byId.delete(id)) this.keyspace.arena.outsideBytes -= bytes;
+  /** @throws {Refusal} When there is no room for it. */
+  private keep(cursor: Cursor): void {
+    const isNew = cursor.expiresAtMs === 0;
+    if (isNew && this.countOf(cursor.index) >= MAX_CURSORS)
+      throw failure('Too many cursors allocated for index');
+    const { arena, clock, heap, settings } = this.keyspace;
+    const { gather, plan } = cursor.aggregation;
+    const documents = cursor.steps !== null && gather === null ? cursor.index.documents.end : 0;
+    const before = cursor.bytes;
+    cursor.bytes =
+      cursor.rowBytes +
+      Math.ceil(documents * BYTES_PER_DOCUMENT[plan.query.scorer ? 'ranked' : 'unranked']);
+    const maxBytes = settings.maxmemory || Infinity;
+    const freeBytes = maxBytes - arena.usedBytes - arena.outsideBytes - arena.bufferBytes;
+    if (cursor.bytes > before) {
+      if (cursor.bytes > Math.max(freeBytes, RESERVED_SHARE * maxBytes - this.bytes))
+        throw TOO_LARGE;
+      heap.retain(cursor.bytes);
+    }
+    cursor.expiresAtMs = clock.now() + cursor.maxIdleMs;
+    this.byId.set(cursor.id, cursor);
+    this.countBytes(cursor.bytes);
+  }
+
+  private release({ bytes, id }: Cursor): void {
+    if (this.byId.delete(id)) this.countBytes(-bytes);
+  }
+
+  private countBytes(change: number): void {
+    this.bytes += change;
+    this.keyspace.arena.outsideBytes += change;
+    this.keyspace.arena.transientBytes += change;
+  }
+
+  close(cursor: Cursor): void {
+    this.release(cursor);
+    cursor.steps?.return();
   }
 
   /** Frees those that were idle for too long, or whose index is gone. */
   sweep(): void {
     for (const cursor of this.byId.values()) {
       if (cursor.index.isClosed || cursor.expiresAtMs < this.keyspace.clock.now())
-        this.delete(cursor);
+        this.close(cursor);
     }
   }
 }
