@@ -133,6 +133,12 @@ export class ReplyBuffer {
     this.addPart({ bytes });
   }
 
+  /** Adds bytes without a copy, and calls `done` when they are written or dropped. @internal */
+  lend(bytes: Uint8Array, done: () => void): void {
+    this.closeBuffer();
+    this.addPart({ bytes, done });
+  }
+
   /**
    * Notes the current position: for `rewind`, or for the header of an array, map or set whose size is not known yet.
    * One of the `resolve` methods of `ReplyWriter` then inserts the header.
