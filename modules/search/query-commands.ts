@@ -38,7 +38,7 @@ interface Asker {
 }
 
 export function targetOf(call: Call): ReplyTarget {
-  return { arena: call.keyspace.arena, resp: call.reply.resp };
+  return { keyspace: call.keyspace, resp: call.reply.resp };
 }
 
 function searchJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {

@@ -60,12 +60,16 @@ const tagVals = searchCommand(
   },
   (call, host, state) => {
     if (call.argc !== 3) throw wrongArity('FT.TAGVALS');
-    const [scope, alias, { arena }] = [scopeOf(call, host, state), wordAt(call, 2), targetOf(call)];
+    const [scope, alias, { keyspace }] = [
+      scopeOf(call, host, state),
+      wordAt(call, 2),
+      targetOf(call),
+    ];
     const split = splitTagValues(scope, alias);
     const gathering = state.peer?.gatherer(call, scope, [alias])(split) ?? tagValues(scope, alias);
     function* steps(): Steps<PendingReply> {
       const tags = yield* gathering;
-      const writeTags = yield* listReply(arena, tags, (reply, tag) => reply.latin1(tag));
+      const writeTags = yield* listReply(keyspace, tags, (reply, tag) => reply.latin1(tag));
       return (reply) => {
         reply.set(tags.length);
         writeTags(reply);

@@ -1,11 +1,15 @@
 /** FT.AGGREGATE produces rows on demand: LIMIT, SORTBY and cursors, on one server and in a cluster. */
+
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import t from 'tap';
 import { splitAggregate } from '../../modules/search/cluster/split-query.js';
 import { finish } from '../../modules/search/store/work-budget.js';
 import { startCluster } from '../helpers/library.js';
-import { startWithIndex, wordsOf } from '../helpers/search.js';
+import { startWithIndex, startWithSearch, wordsOf } from '../helpers/search.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
+import { until } from '../helpers/until.js';
 
 const COUNT = 3000;
 const ALL = Array.from({ length: COUNT }, (_, n) => n);
@@ -92,6 +96,22 @@ t.test(
     t.not((await open(large))[1], 0, 'it may use the free memory');
   },
 );
+
+t.test('a reply that waits for its client evicts nothing', async (t) => {
+  const config = { maxmemory: '30mb', 'maxmemory-policy': 'allkeys-lru' };
+  const { call, server } = await startWithSearch(t, { config, listen: true, replays: false });
+  await call('FT.CREATE', 'i', 'SCHEMA', 'n', 'NUMERIC');
+  for (let n = 0; n < 50; n++) await call('HSET', n, 'text', 'x'.repeat(450_000));
+  const socket = connect(server.port, '127.0.0.1');
+  t.teardown(() => socket.destroy());
+  socket.write('FT.AGGREGATE i * LOAD *\r\n');
+  await once(socket, 'readable');
+  await t.rejects(call('FT.SEARCH', 'i', '*', 'LIMIT', 0, 50), /^OOM the reply/);
+  await call('INFO', 'memory');
+  socket.resume();
+  await until(() => server.engine.context.arena.transientBytes === 0);
+  t.equal(await call('DBSIZE'), 50);
+});
 
 async function startShards(t, count) {
   const cluster = await startCluster(t, { emulate: 'redis', shards: 2 });

@@ -69,8 +69,8 @@ t.test('DD that is cut short leaves the index with the rest, and can be repeated
 t.test('a large reply is encoded in steps, and arrives whole', async (t) => {
   const { call, server } = await start(t);
   const numbers = Array.from({ length: COUNT }, (_, n) => n);
-  const { arena } = server.engine.context;
-  t.ok([...listReply(arena, numbers, (reply, n) => reply.integer(n))].length > 10);
+  const { keyspace } = server.engine.context;
+  t.ok([...listReply(keyspace, numbers, (reply, n) => reply.integer(n))].length > 10);
 
   const text = 'x'.repeat(200_000);
   await call('HSET', 'k7', 'text', text);

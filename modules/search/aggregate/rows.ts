@@ -1,6 +1,6 @@
 /** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
 
-import type { Arena, ReplyWriter } from '../../module.js';
+import type { Keyspace, ReplyWriter } from '../../module.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { numberReader, textReader } from '../query/field-values.js';
 import { listReply } from '../query/list-reply.js';
@@ -92,11 +92,11 @@ function* streamRows(
 }
 
 export function* rowsReply(
-  arena: Arena,
+  keyspace: Keyspace,
   { columns }: AggregatePlan,
   rows: readonly AggregateRow[],
 ): CpuSteps<PendingReply> {
-  const writeRows = yield* listReply(arena, rows, (reply, row) => writeRow(reply, columns, row));
+  const writeRows = yield* listReply(keyspace, rows, (reply, row) => writeRow(reply, columns, row));
   return (reply) => {
     reply.array(1 + rows.length);
     reply.integer(rows.length);

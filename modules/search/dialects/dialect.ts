@@ -65,8 +65,8 @@ const VALKEY: Dialect = {
   grammar: VALKEY_GRAMMAR,
   parseSearch,
   parseAggregate,
-  searchReply: ({ arena }, plan, result) => searchReply(arena, plan, result),
-  rowsReply: ({ arena }, plan, rows) => rowsReply(arena, plan, rows),
+  searchReply: ({ keyspace }, plan, result) => searchReply(keyspace, plan, result),
+  rowsReply: ({ keyspace }, plan, rows) => rowsReply(keyspace, plan, rows),
   profileReply: (results, figures) => (reply) => {
     reply.array(2);
     results(reply);

@@ -1,6 +1,6 @@
 /** FT.SEARCH in three steps: parsing the request, running it on this server, and writing the reply. */
 
-import type { Arena } from '../../module.js';
+import type { Keyspace } from '../../module.js';
 import type { ValueForm } from '../index/document-readers.js';
 import { fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
@@ -282,12 +282,12 @@ function hitLoader(
 }
 
 export function* searchReply(
-  arena: Arena,
+  keyspace: Keyspace,
   { hasSortKeys, returned }: SearchPlan,
   { hits, total }: SearchResult,
 ): CpuSteps<PendingReply> {
   const hasContent = returned?.length !== 0;
-  const writeHits = yield* listReply(arena, hits, (reply, { fields, key, sortKey }) => {
+  const writeHits = yield* listReply(keyspace, hits, (reply, { fields, key, sortKey }) => {
     reply.latin1(key);
     if (hasSortKeys) reply.latin1(`#${sortKey}`);
     if (!hasContent) return;

@@ -72,7 +72,7 @@ type ResultParts<Item> = readonly (readonly [
 ])[];
 
 function* resultsReply<Item>(
-  { arena, resp }: ReplyTarget,
+  { keyspace, resp }: ReplyTarget,
   total: number,
   items: readonly Item[],
   parts: ResultParts<Item>,
@@ -87,7 +87,12 @@ function* resultsReply<Item>(
     reply.simple('values');
     reply.array(0);
   };
-  return envelope(total, items.length, parts.length, yield* listReply(arena, items, write, resp));
+  return envelope(
+    total,
+    items.length,
+    parts.length,
+    yield* listReply(keyspace, items, write, resp),
+  );
 }
 
 function writeSortKey(
