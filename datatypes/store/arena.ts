@@ -92,7 +92,7 @@ export class Arena extends ArenaMemory {
   outsideBytes = 0;
   /** Bytes of typed arrays that belong to stored data. They are neither in the pages nor on the heap. */
   bufferBytes = 0;
-  /** The part of all these bytes that must not cause an eviction, because it is freed soon without one. @internal */
+  /** Used memory, here or in output buffers, that must not cause an eviction: it is freed soon without one. @internal */
   transientBytes = 0;
   /** How many `FrozenDict`s exist. While there are any, a Dict may share its segments with one. */
   frozenDicts = 0;

@@ -3,13 +3,13 @@
 import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module.js';
 import { SearchCluster } from './cluster/cluster.js';
+import { Cursors } from './cursors.js';
 import { DIALECTS, type Dialect } from './dialects/dialect.js';
 import { IndexExpiry } from './index/deletion.js';
 import { countsOf } from './index/info.js';
 import { metricsOf } from './index/metrics.js';
 import { Registry } from './index/registry.js';
 import { auxiliaryData } from './rdb/section.js';
-import { Cursors } from './redis/cursors.js';
 import type { SearchSettings } from './syntax/settings.js';
 
 export type SearchHost = ModuleHost<SearchSettings>;

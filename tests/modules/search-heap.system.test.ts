@@ -66,6 +66,8 @@ t.test('Search keeps within a heap of 96 MB', async (t) => {
   await run('DEL k');
 
   for (let i = 0; i < 200; i++) await run(`HSET ${i} t`, 'x'.repeat(20_000));
-  await isFull(run(`FT.AGGREGATE i * APPLY upper(concat(${Array(45).fill('@t')})) AS u`));
+  await isFull(
+    run(`FT.AGGREGATE i * APPLY upper(format("${'%s'.repeat(45)}",${Array(45).fill('@t')})) AS u`),
+  );
   t.strictSame(await run('FT.SEARCH i * LIMIT 0 0'), [200]);
 });

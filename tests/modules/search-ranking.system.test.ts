@@ -194,7 +194,7 @@ t.test('long fields have exact frequencies and phrases', async (t) => {
 t.test('DIALECT 2 reads the grammar of valkey-search as the model does', async (t) => {
   const { ask, random } = await start(t, false);
   await ask('FT.CREATE', 'i', ...SCHEMA);
-  const documents = Array.from({ length: 60 }, () => ({ ...randomFields(random), v: 'none' }));
+  const documents = Array.from({ length: 60 }, () => ({ ...randomFields(random), v: 'twofloat' }));
   for (const [i, one] of documents.entries()) await ask('HSET', i, ...Object.entries(one).flat());
   let checked = 0;
   for (let round = 0; round < 10 * ROUNDS; round++) {
@@ -215,7 +215,7 @@ t.test('DIALECT 2 reads the grammar of valkey-search as the model does', async (
     );
     assert.deepEqual(
       keys.map(Number).sort((a, b) => a - b),
-      documents.flatMap((one, i) => (matches(one, 'redis') ? i : [])),
+      documents.flatMap((one, i) => (one.n !== 'many' && matches(one, 'redis') ? i : [])),
       text,
     );
   }

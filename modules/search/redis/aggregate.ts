@@ -29,6 +29,8 @@ import { FirstValue, Quantile, RandomSample, ValueList } from './reducers.js';
 
 const SCORE_NAME = '__score';
 const DEFAULT_CURSOR = { count: 1000, maxIdleMs: 300_000 };
+/** The most cursors of one index. */
+export const MAX_CURSORS = 128;
 const MAX_SAMPLE = 1000;
 const MAX_COLUMNS = 10_000;
 

@@ -1,19 +1,19 @@
 /** The cursors of FT.AGGREGATE. Each is a suspended aggregation, with the rows that it has produced but not yet sent. */
-import Denque from 'denque';
-import type { Keyspace, Steps } from '../../module.js';
-import type { AggregatePlan } from '../aggregate/parser.js';
-import type { AggregateRow } from '../aggregate/stages.js';
-import type { RowValue } from '../aggregate/values.js';
-import type { Aggregation } from '../aggregation.js';
-import type { SearchIndex } from '../index/search-index.js';
-import type { ReplyTarget } from '../query/list-reply.js';
-import { Cost, WorkBudget } from '../store/work-budget.js';
-import { failure } from '../syntax/arguments.js';
-import type { PendingReply } from '../syntax/replies.js';
-import { redisRowsReply } from './replies.js';
 
-/** The most cursors of one index. */
-export const MAX_CURSORS = 128;
+import Denque from 'denque';
+import type { Keyspace, Steps } from '../module.js';
+import type { AggregatePlan } from './aggregate/parser.js';
+import type { AggregateRow } from './aggregate/stages.js';
+import type { RowValue } from './aggregate/values.js';
+import type { Aggregation } from './aggregation.js';
+import type { SearchIndex } from './index/search-index.js';
+import type { ReplyTarget } from './query/list-reply.js';
+import { MAX_CURSORS } from './redis/aggregate.js';
+import { redisRowsReply } from './redis/replies.js';
+import { Cost, WorkBudget } from './store/work-budget.js';
+import { failure } from './syntax/arguments.js';
+import type { PendingReply } from './syntax/replies.js';
+
 const BYTES_PER_VALUE = 48;
 /** For each document of the index: a few bitmaps of a suspended query, and the scores of a ranked one. */
 const BYTES_PER_DOCUMENT = { unranked: 1 / 2, ranked: 14 };
