@@ -106,6 +106,17 @@ for (const [name, job] of Object.entries(JOBS)) {
   });
 }
 
+t.test(
+  'the first slice of DD, which runs in its command, includes the index updates',
+  async (t) => {
+    const { index, run } = await start(t, 5);
+    // After the command, the index would be gone.
+    const updates = callsOf(t, index, 'indexKey');
+    await run('FT.DROPINDEX i DD');
+    t.equal(updates().length, 5);
+  },
+);
+
 t.test('deleted vectors are not found, and leave the graph later', async (t) => {
   const { call, clock, host, run } = await start(t, 1000);
   const repairs = callsOf(t, Graph.prototype, 'remove');
