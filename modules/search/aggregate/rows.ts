@@ -64,13 +64,13 @@ function* streamRows(
     readers.length +
     Math.max(Cost.lookup, plan.stages[0]?.kind === 'sort' ? plan.stages[0].cost : 0);
   let batch: AggregateRow[] = [];
-  let left = into.maxRows;
+  let count = 0;
   into.matchCount += matches.count;
   const steps = matches.visit((document, distance) => {
     const values = readers.map((read) => read(document, distance));
     budget.spend(cost);
     budget.copied(values);
-    if (into.discards(values)) return --left > 0;
+    if (into.discards(values)) return ++count < into.maxRows;
     let fields: string[] | undefined;
     if (loadsAll) {
       if (!index.open(document)) return true;
@@ -80,7 +80,7 @@ function* streamRows(
     }
     const key = distance === undefined ? '' : index.documents.keyOf(document);
     batch.push({ key, distance, values, fields });
-    return --left > 0;
+    return ++count < into.maxRows;
   });
   // Each step of the visit loads one batch.
   for (; !into.isSatisfied; yield) {
