@@ -1,5 +1,5 @@
 /**
- * Cache of all chunks compiled in this process, by their text.
+ * Cache of the chunks most recently compiled in this process, by their text.
  *
  * It is the only thing that servers share. Tests often start a server per file, or reset it before each test, and
  * their clients then send the same scripts again, which would take longer to compile than the tests to run. Apart
@@ -17,6 +17,8 @@ import { Compiler } from './compiler.js';
 
 /** Maximum memory, in bytes. */
 const MAX_BYTES = Math.min(16 * 1024 * 1024, Math.floor(OLD_BYTES / 16));
+/** As many as a script cache keeps from EVAL, so that the code of generated scripts goes when they are evicted. */
+const MAX_CHUNKS = 500;
 
 export class CompiledChunks implements HeapCache {
   private readonly codes: LRUCache<string, Code>;
@@ -24,6 +26,7 @@ export class CompiledChunks implements HeapCache {
 
   constructor(mostBytes: number) {
     this.codes = new LRUCache({
+      max: MAX_CHUNKS,
       maxSize: mostBytes,
       sizeCalculation: (code, key) => key.length + bytesOf(code),
     });

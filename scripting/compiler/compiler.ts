@@ -26,8 +26,8 @@ const MAX_UPVALUES = 60;
 /** Longer sources are compiled token by token, so that one that is not Lua cannot fill the memory. */
 const QUICKLY_READ = 2 ** 20;
 
-/** With this many characters, a vocabulary is replaced before the next chunk. */
-const VOCABULARY_SIZE = 2 ** 18;
+/** With this many bytes, a vocabulary is replaced before the next chunk. */
+const VOCABULARY_SIZE = 2 ** 19;
 
 export class Compiler {
   private readonly modules: ParserModules;

@@ -16,6 +16,7 @@ import { ScriptSyntaxError } from './syntax-error.js';
 
 /** Maximum memory, in bytes. */
 const MAX_BYTES = 4 * 1024 * 1024;
+const MAX_FUNCTIONS = 500;
 
 /** Functions with more names are not cached, since the stand-in needs a register for each. */
 const MAX_NAMES = 100;
@@ -30,6 +31,7 @@ export interface KnownFunction {
 
 export class KnownFunctions {
   private readonly functions = new LRUCache<string, KnownFunction>({
+    max: MAX_FUNCTIONS,
     maxSize: MAX_BYTES,
     sizeCalculation: ({ code }, text) => text.length + bytesOf(code),
   });

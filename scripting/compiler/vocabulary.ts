@@ -50,8 +50,10 @@ function interned(text: string): string {
   return Object.keys({ __proto__: null, [text]: 0 })[0] ?? text;
 }
 
+const ENTRY_BYTES = 160;
+
 export class TokenTable {
-  /** Total length of the cached texts. */
+  /** Estimated memory of the cached texts and their tokens, in bytes. */
   size = 0;
   /** Tokens by source text, with the white space before them. */
   private readonly tokens = new Map<string, Token>();
@@ -63,7 +65,7 @@ export class TokenTable {
     if (known !== undefined) return known;
     const made = new ParserString(interned(text));
     this.strings.set(made.text, made);
-    this.size += text.length;
+    this.size += ENTRY_BYTES + text.length;
     return made;
   }
 
@@ -79,7 +81,7 @@ export class TokenTable {
     const lines = blanks.match(NEWLINES)?.length ?? 0;
     const made = this.learn(text.slice(blanks.length), lines);
     this.tokens.set(copyOf(text), made);
-    this.size += text.length;
+    this.size += ENTRY_BYTES + text.length;
     return made;
   }
 
