@@ -3,9 +3,9 @@
  *
  * The snapshot scans the databases' tables in the order of hashes, a few keys at a time, and writes each entry.
  * Before a command changes or deletes a key, its value or its expiry, it calls the snapshot (`SnapshotGuard`): an
- * entry not yet written is then written at once, out of order. A stamp in each entry, the number of the snapshot,
- * marks entries that are written or newer than the snapshot. So each key is written once, and no list of written keys
- * is needed. Without a snapshot this costs a comparison with null.
+ * entry not yet written is then written at once, out of order. A bitmap marks the entries that are written or
+ * newer than the snapshot, so each key is written once. It belongs to the snapshot: one that is aborted, or covers only
+ * some slots, leaves nothing to clean up. Without a snapshot this costs a comparison with null.
  *
  * Values too large to be written at once are frozen (`FrozenValue`) when the scan reaches them or a command is about
  * to change them, and written in parts. Entries that must be written meanwhile go to a second buffer, as values
@@ -25,14 +25,14 @@ import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { countKeysInSlot } from '../datatypes/keyspace/slot-keys.js';
 import { SLOT_COUNT } from '../datatypes/keyspace/slots.js';
 import type { SnapshotGuard } from '../datatypes/keyspace/snapshot-guard.js';
-import type { Ref } from '../datatypes/store/arena.js';
+import { NONE, type Ref } from '../datatypes/store/arena.js';
 import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
 import { copied } from '../protocol/bytes/byte-views.js';
 import { invariant } from '../protocol/invariant.js';
+import { BlockSet } from './block-set.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
-import { Stamps } from './stamps.js';
 import { compressorOf, valueWriterOf } from './values/formats.js';
 import type { FrozenValue } from './values/frozen-value.js';
 
@@ -142,8 +142,8 @@ export class Snapshot implements SnapshotGuard {
    */
   private readonly hugeKeys = new Set<number>();
   private tableIndex = 0;
-  /** -1 for a snapshot that owes no keys, and so needs no stamp. */
-  private stamp = -1;
+  /** The entries that are written, or newer than the snapshot. */
+  private marked: BlockSet;
   private readonly isInBackground: boolean;
   private done = false;
   /** The error of `beforeChange` or `drain`, for `step` to throw. */
@@ -157,6 +157,7 @@ export class Snapshot implements SnapshotGuard {
     const { keyspace, sink, facts, checksum } = parts;
     this.keyspace = keyspace;
     this.sink = sink;
+    this.marked = new BlockSet(keyspace.arena);
     this.keyDelayUsec = parts.keyDelayUsec;
     this.slots = parts.slots ?? null;
     this.isInBackground = isInBackground;
@@ -206,7 +207,6 @@ export class Snapshot implements SnapshotGuard {
   private installGuard(): void {
     const { keyspace } = this;
     invariant(keyspace.snapshot === null, 'only one snapshot runs in the background');
-    if (this.tables.length > 0) this.stamp = keyspace.singleton(Stamps).take(keyspace);
     keyspace.snapshot = this;
   }
 
@@ -261,16 +261,24 @@ export class Snapshot implements SnapshotGuard {
 
   /** An error fails the snapshot, not the command that is about to change the entry. */
   beforeChange(database: Database, ref: Ref): void {
-    const { entries } = this.keyspace;
-    if (entries.stamp(ref) === this.stamp || this.failure !== null || !this.includes(ref)) return;
+    if (this.marked.has(ref) || this.failure !== null || !this.includes(ref)) return;
     const part = this.tables.find(({ keys }) => keys === database.keys);
     if (part === undefined) return;
-    entries.setStamp(ref, this.stamp);
     try {
+      this.marked.set(ref, true);
       this.copyOnWriteBytes += this.keyspace.entryBytes(ref, 1);
       this.write(part, ref);
     } catch (error) {
       this.failure = { error };
+    }
+  }
+
+  /** An error fails the snapshot, as in `beforeChange`. */
+  beforeInsert(ref: Ref, original: Ref): void {
+    try {
+      this.marked.set(ref, original === NONE || this.marked.has(original));
+    } catch (error) {
+      this.failure ??= { error };
     }
   }
 
@@ -329,9 +337,8 @@ export class Snapshot implements SnapshotGuard {
   private writeOnce(part: TableWalk, ref: Ref): void {
     if (!this.includes(ref)) return;
     if (this.isInBackground) {
-      const { entries } = this.keyspace;
-      if (entries.stamp(ref) === this.stamp) return;
-      entries.setStamp(ref, this.stamp);
+      if (this.marked.has(ref)) return;
+      this.marked.set(ref, true);
     }
     this.write(part, ref);
   }
@@ -424,8 +431,6 @@ export class Snapshot implements SnapshotGuard {
     this.encoder.end();
     this.handOver(NOTHING);
     if (this.isRdb) this.writeChecksum();
-    // A snapshot of some slots leaves the stamps of all other keys as they are.
-    if (this.stamp >= 0 && this.slots === null) this.keyspace.singleton(Stamps).covered(this.stamp);
     this.cleanUp();
   }
 
@@ -450,6 +455,8 @@ export class Snapshot implements SnapshotGuard {
   private cleanUp(): void {
     const { keyspace } = this;
     this.done = true;
+    // The owner may keep this object for its statistics.
+    this.marked = new BlockSet(keyspace.arena);
     if (keyspace.snapshot === this) keyspace.snapshot = null;
     this.current?.value.release();
     for (const { value } of this.largeValues.splice(0)) value.release();

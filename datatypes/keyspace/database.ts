@@ -212,6 +212,7 @@ export class Database {
 
   /** Puts entry `next` in the place of `ref`, of which it is a copy. */
   replaceMoved(hash: number, ref: Ref, next: Ref): void {
+    this.keyspace.snapshot?.beforeInsert(next, ref);
     this.keys.replace(hash, ref, next);
     if (this.entries.hasExpiry(next)) this.expires.replace(hash, ref, next);
     if (this.entries.hasVolatileFields(next)) this.keysWithVolatileFields.replace(hash, ref, next);
@@ -456,6 +457,7 @@ export class Database {
    */
   putEntry(hash: number, previous: Ref, next: Ref): void {
     if (previous !== NONE) this.beforeChange(previous);
+    this.keyspace.snapshot?.beforeInsert(next, NONE);
     const hadExpiry = previous !== NONE && this.entries.hasExpiry(previous);
     const hasExpiry = this.entries.hasExpiry(next);
     this.insertInTables(hash, next, previous === NONE, hasExpiry && !hadExpiry);

@@ -9,6 +9,13 @@ import type { Database } from './database.js';
 export interface SnapshotGuard {
   /** The entry or its value is about to change or to be removed. May be called several times for one change. */
   beforeChange(database: Database, ref: Ref): void;
+  /**
+   * An entry is about to be put in a database.
+   *
+   * @param original - The entry that has moved to this block, or NONE for a new one.
+   * @internal
+   */
+  beforeInsert(ref: Ref, original: Ref): void;
   /** The entry of the key with this hash is about to be removed or replaced. Follows `beforeChange`. */
   beforeRelease(hash: number): void;
   /**

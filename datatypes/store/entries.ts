@@ -43,17 +43,19 @@ export class Entries {
   readonly arena: Arena;
   private readonly views = new ByteViews();
   private readonly keyViews = new ByteViews();
-  /** The stamp of new entries, shifted to its bits of word 1. */
-  private stampBits = 0;
+  /** @deprecated Snapshots no longer use stamps. */
+  newStamp = 0;
 
   constructor(arena: Arena) {
     this.arena = arena;
   }
 
+  /** @deprecated Snapshots no longer use stamps. */
   stamp(ref: Ref): number {
     return (this.kind(ref) & STAMP) >>> STAMP_SHIFT;
   }
 
+  /** @deprecated Snapshots no longer use stamps. */
   setStamp(ref: Ref, stamp: number): void {
     const words = this.arena.words[ref >>> 16]!;
     const word = ((ref & 0xffff) << 2) + 1;
@@ -187,7 +189,6 @@ export class Entries {
     words[word + 1] =
       type |
       (encoding << 5) |
-      this.stampBits |
       (hasExpiry ? EXPIRES : 0) |
       (isExternal ? EXTERNAL : valueLength << 17);
     words[word + 2] = access;
@@ -329,7 +330,7 @@ export class Entries {
     const ref = arena.allocate(valueOffset(keyLength, hasExpiry) + valueBytes);
     const words = arena.words[ref >>> 16]!;
     const word = (ref & 0xffff) << 2;
-    words[word + 1] = type | (encoding << 5) | this.stampBits | (hasExpiry ? EXPIRES : 0);
+    words[word + 1] = type | (encoding << 5) | (hasExpiry ? EXPIRES : 0);
     words[word + 2] = access;
     words[word + 3] = keyLength;
     this.writeKey(ref, bytes, start, keyLength);
@@ -377,19 +378,10 @@ export class Entries {
     const spare = this.arena.capacity(ref) - offset - length;
     if (spare < 0 || spare > length + ACCEPTED_WASTE_BYTES || length > MAX_LENGTH_IN_PLACE)
       return false;
-    words[word + 1] = (encoding << 5) | this.stampBits | (length << 17);
+    words[word + 1] = (encoding << 5) | (length << 17);
     words[word + 2] = access;
     this.write(ref, ((ref & 0xffff) << 4) + offset, from, start, length);
     return true;
-  }
-
-  /** The stamp of new entries. */
-  get newStamp(): number {
-    return this.stampBits >>> STAMP_SHIFT;
-  }
-
-  set newStamp(stamp: number) {
-    this.stampBits = stamp << STAMP_SHIFT;
   }
 
   /** Points `view` at a string's value. */

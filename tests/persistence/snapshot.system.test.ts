@@ -218,7 +218,6 @@ t.test('An aborted snapshot leaks no memory, and the next one is complete', asyn
   const started = await startServer(t, { config: CONFIG });
   const { call, clock, server } = started;
   await fill(started, new Random(5));
-  // More often than there are different stamps.
   for (let i = 0; i < 80; i++) {
     const snapshot = beginSnapshot(server.engine, new MemorySink());
     for (let steps = 0; steps < i; steps++) snapshot.step(() => true);

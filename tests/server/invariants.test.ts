@@ -53,11 +53,11 @@ t.test('a violation in a command is an internal error, and the server continues'
 
 t.test('a snapshot with other keys or elements than it announced fails', async (t) => {
   const { call, server } = await startServer(t, { data: { a: '1' } });
-  const { entries, databases, arena } = server.engine.context.keyspace;
+  const { databases, arena } = server.engine.context.keyspace;
   const snapshot = beginSnapshot(server.engine, new MemorySink());
   t.throws(() => beginSnapshot(server.engine, new MemorySink()), violated('only one snapshot'));
   await call('SET', 'newer', '2');
-  entries.setStamp(databases[0].entryOf(Buffer.from('newer'), 0, 5), entries.newStamp ^ 1);
+  snapshot.marked.set(databases[0].entryOf(Buffer.from('newer'), 0, 5), false);
   t.throws(() => snapshot.finish(), violated('no newer keys'));
   snapshot.abandon();
   const lossy = new FrozenDict(arena, [], 1, () => {});

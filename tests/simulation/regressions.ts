@@ -5,13 +5,11 @@
 
 import { Arena } from '../../datatypes/store/arena.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
-import { STAMPS } from '../../datatypes/store/entry.js';
 import { CanonicalReader } from '../../modules/search/index/create.js';
 import { Registry } from '../../modules/search/index/registry.js';
 import { schemaWords } from '../../modules/search/index/schema.js';
 import { parseStoredDefinition } from '../../modules/search/redis/create.js';
 import { Snapshot } from '../../persistence/snapshot.js';
-import { Stamps } from '../../persistence/stamps.js';
 import { DatasetGate } from '../../server/context/dataset-gate.js';
 import { ServerEffects } from '../../server/context/effects.js';
 import { PrimaryLink } from '../../server/replication/replica/primary-link.js';
@@ -62,24 +60,24 @@ export const REGRESSIONS: readonly Regression[] = [
     putBack: () => replace(DatasetGate, () => ({ stop() {} })),
   },
   {
-    when: 'a snapshot gets a stamp that entries still have',
+    when: 'a snapshot takes over the marks of an aborted one',
     seed: 7,
     putBack: () =>
-      both(
-        replace(Stamps, () => ({
-          take({ entries }) {
-            entries.newStamp = (entries.newStamp + 1) % STAMPS;
-            return entries.newStamp;
-          },
-        })),
+      replace(Snapshot, (original) => ({
+        abandon() {
+          if (!this.done) this.keyspace.leftMarks = this.marked;
+          original.abandon.call(this);
+        },
+        installGuard() {
+          this.marked = this.keyspace.leftMarks ?? this.marked;
+          original.installGuard.call(this);
+        },
         // Without the count of keys, too: only the files show the fault.
-        replace(Snapshot, (original) => ({
-          end() {
-            for (const table of this.tables) table.written = table.owed;
-            original.end.call(this);
-          },
-        })),
-      ),
+        end() {
+          for (const table of this.tables) table.written = table.owed;
+          original.end.call(this);
+        },
+      })),
   },
   {
     when: 'HSETEX propagates an HDEL without fields',

@@ -226,7 +226,7 @@ export class Steps {
     );
   }
 
-  /** About as many snapshots that visit no key as there are stamps, and then one that must visit all. */
+  /** Many snapshots that visit no key, and then one that must visit all. */
   async cancelSaves(): Promise<void> {
     const machine = this.any;
     const [start, cancel] = [['bgsave'], ['bgsave', 'cancel']];

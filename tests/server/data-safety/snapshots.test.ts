@@ -4,7 +4,7 @@ import { slowTest } from '../../helpers/slow.js';
 import { slotOf } from '../../simulation/world.js';
 import { ask, idOf, Scene } from './scene.js';
 
-/** Snapshots that leave the stamps of all keys as they are. */
+/** Snapshots that visit no keys. */
 const PARTIAL = {
   'of the functions alone': async (scene, machine) => {
     const sent = scene.count('RDB transfer completed');
@@ -57,7 +57,7 @@ const SABOTAGE = {
   'skips a key': ({ keyspace }) => {
     const key = Buffer.from('key:5');
     const ref = keyspace.databases[0].entryOf(key, 0, key.length);
-    keyspace.entries.setStamp(ref, keyspace.entries.newStamp);
+    keyspace.snapshot.marked.set(ref, true);
   },
   'cannot encode a key': ({ keyspace }) => {
     keyspace.snapshot.encoder.entry = () => {
