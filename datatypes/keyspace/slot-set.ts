@@ -30,6 +30,10 @@ export function hasSlot(slots: Uint8Array, slot: number): boolean {
   return (((slots[slot >> 3] ?? 0) >> (slot & 7)) & 1) === 1;
 }
 
+export function hasAnySlot(slots: Uint8Array, first: number, last: number): boolean {
+  return endOfRun(slots, first, false, last + 1) <= last;
+}
+
 export function isSameSet(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }

@@ -1,26 +1,32 @@
 /** Some hash slots, as a list of ranges in the order in which they were named. */
-import { SLOT_COUNT } from '../../../datatypes/keyspace/slots.js';
+import {
+  endOfRun,
+  hasAnySlot,
+  hasSlot,
+  markSlots,
+  noSlots,
+} from '../../../datatypes/keyspace/slot-set.js';
 
 export class SlotRanges {
   readonly ranges: readonly (readonly [first: number, last: number])[];
+  private readonly slots = noSlots();
 
   constructor(ranges: SlotRanges['ranges']) {
     this.ranges = ranges;
+    for (const [first, last] of ranges) if (first <= last) markSlots(this.slots, first, last, true);
   }
 
   has(slot: number): boolean {
-    for (const [first, last] of this.ranges) if (slot >= first && slot <= last) return true;
-    return false;
+    return hasSlot(this.slots, slot);
   }
 
   overlaps({ ranges }: SlotRanges): boolean {
-    return ranges.some(([first, last]) => this.ranges.some(([a, b]) => first <= b && a <= last));
+    return ranges.some(([first, last]) => hasAnySlot(this.slots, first, last));
   }
 
   /** The first slot from `slot` on that is one of these, or `SLOT_COUNT`. */
   from(slot: number): number {
-    const following = this.ranges.filter(([, last]) => last >= slot);
-    return Math.min(SLOT_COUNT, ...following.map(([first]) => Math.max(first, slot)));
+    return endOfRun(this.slots, slot, false);
   }
 
   *[Symbol.iterator](): Generator<number> {
