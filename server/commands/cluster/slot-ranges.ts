@@ -2,6 +2,7 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClusterState } from '../../../cluster/state.js';
 import { readSlot } from '../../../datatypes/keys/scan.js';
+import { hasAnySlot, markSlots, noSlots } from '../../../datatypes/keyspace/slot-set.js';
 import {
   NO_END_SLOT,
   NO_SLOT_RANGES,
@@ -29,6 +30,7 @@ export interface NamedSlots {
  */
 export function readSlotRanges(call: ServerCall, from: number, state: ClusterState): NamedSlots {
   const ranges: [number, number][] = [];
+  const named = noSlots();
   let owner: ClusterNode | null = null;
   let next = from;
   for (; next < call.argc && /^-?\d+$/.test(call.text(next)); next += 2) {
@@ -42,8 +44,10 @@ export function readSlotRanges(call: ServerCall, from: number, state: ClusterSta
       owner ??= node;
       if (node !== owner) throw SLOTS_IN_SEVERAL_SHARDS;
     }
-    const earlier = ranges.find(([a, b]) => first <= b && a <= last);
-    if (earlier !== undefined) throw slotRangesOverlap(`${first}-${last}`, earlier.join('-'));
+    const earlier =
+      hasAnySlot(named, first, last) && ranges.find(([a, b]) => first <= b && a <= last);
+    if (earlier) throw slotRangesOverlap(`${first}-${last}`, earlier.join('-'));
+    markSlots(named, first, last, true);
     ranges.push([first, last]);
   }
   if (ranges.length === 0) throw NO_SLOT_RANGES;
