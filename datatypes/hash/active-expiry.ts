@@ -21,12 +21,15 @@ const FIELDS_PER_ROUND = 80;
 /** The most rounds in a slice, in case the clock stands still, as in tests. */
 const MAX_ROUNDS = 16;
 
+interface FoundKey {
+  readonly ref: Ref;
+  readonly hash: number;
+}
+
 export class ActiveFieldExpiry {
   private readonly keyspace: Keyspace;
   /** Where the scan of each database goes on. */
   private readonly cursors: number[];
-  /** Hashes with expired fields that the current round found. */
-  private readonly expired: Ref[] = [];
   private readonly field = new ValueView();
   private readonly table: FieldTable;
   /** The database at which the next slice begins. */
@@ -47,8 +50,10 @@ export class ActiveFieldExpiry {
   /** Deletes all expired fields of a database. @internal */
   expireAll(database: Database): void {
     this.cursors[database.id] = 0;
-    do this.walk(database, true);
-    while (this.cursors[database.id] !== 0);
+    const nowMs = expiredBefore(this.keyspace.clock);
+    do {
+      for (const { ref } of this.scan(database, nowMs)) while (this.expireIn(database, ref, nowMs));
+    } while (this.cursors[database.id] !== 0);
   }
 
   private slice(durationMs: number): void {
@@ -62,7 +67,7 @@ export class ActiveFieldExpiry {
       const database = databases[this.databaseIndex] as Database;
       this.databaseIndex = (this.databaseIndex + 1) % databases.length;
       if (database.keysWithVolatileFields.size === 0) continue;
-      for (let rounds = 1; this.walk(database); rounds++) {
+      for (let rounds = 1; this.walk(database, untilMs); rounds++) {
         if (rounds < maxRounds && clock.elapsedMs() < untilMs) continue;
         this.isScheduled = true;
         scheduleSlice(keyspace, activeExpiry.timeShare, (ms) => this.slice(ms));
@@ -71,32 +76,42 @@ export class ActiveFieldExpiry {
     }
   }
 
-  /** Scans the next hashes of a database. Returns whether another round is worthwhile. */
-  private walk(database: Database, finishesHashes = false): boolean {
-    const { keyspace, expired } = this;
-    const nowMs = expiredBefore(keyspace.clock);
+  /** Scans the next hashes of a database, and returns those with expired fields. */
+  private scan(database: Database, nowMs: number): FoundKey[] {
+    const found: FoundKey[] = [];
     const from = this.cursors[database.id] as number;
     this.cursors[database.id] = database.keysWithVolatileFields.scan(
       from,
       KEYS_PER_ROUND,
-      (ref) => {
-        if (this.tableOf(ref).expiries.earliestMs >= nowMs || database.keyspace.isHidden(ref))
-          return;
-        expired.push(ref);
+      (ref, hash) => {
+        if (this.isDue(ref, nowMs)) found.push({ ref, hash });
       },
     );
-    const found = expired.length;
+    return found;
+  }
+
+  private isDue(ref: Ref, nowMs: number): boolean {
+    return this.tableOf(ref).expiries.earliestMs < nowMs && !this.keyspace.isHidden(ref);
+  }
+
+  /** Runs a round, or as much of it as the time allows. Returns whether another round is worthwhile. */
+  private walk(database: Database, untilMs: number): boolean {
+    const { clock, observer } = this.keyspace;
+    const keys = database.keysWithVolatileFields;
+    const nowMs = expiredBefore(clock);
+    const found = this.scan(database, nowMs);
     let isMoreLeft = false;
-    for (const ref of expired) {
-      let hasMore: boolean;
-      do hasMore = this.expireIn(database, ref, nowMs);
-      while (hasMore && finishesHashes);
-      isMoreLeft ||= hasMore;
+    for (const [i, { ref, hash }] of found.entries()) {
+      // An observer may have deleted it.
+      if (!keys.has(hash, ref) || !this.isDue(ref, nowMs)) continue;
+      if (this.expireIn(database, ref, nowMs)) isMoreLeft = true;
+      observer.catchUp?.();
+      if (clock.elapsedMs() < untilMs) continue;
+      const next = found[i + 1];
+      if (next !== undefined) this.cursors[database.id] = next.hash;
+      return true;
     }
-    expired.length = 0;
-    return (
-      isMoreLeft || found * 10 > Math.min(KEYS_PER_ROUND, database.keysWithVolatileFields.size)
-    );
+    return isMoreLeft || found.length * 10 > Math.min(KEYS_PER_ROUND, keys.size);
   }
 
   private tableOf(ref: Ref): FieldTable {

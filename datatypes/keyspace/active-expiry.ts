@@ -142,7 +142,7 @@ export class ActiveExpiry {
     const batch = 20 + 5 * effort;
     const acceptablePercent = 10 - effort;
     for (let keys = 0; this.databasesLeft > 0; ) {
-      const finished = this.expireBatch(batch, acceptablePercent);
+      const finished = this.expireBatch(batch, acceptablePercent, untilMs);
       keys += this.batchSize;
       if (finished) {
         this.databaseIndex = (this.databaseIndex + 1) % this.keyspace.databases.length;
@@ -155,21 +155,30 @@ export class ActiveExpiry {
   }
 
   /** Deletes the expired keys of one batch. Returns whether the database is done for this cycle. */
-  private expireBatch(batch: number, acceptablePercent: number): boolean {
+  private expireBatch(batch: number, acceptablePercent: number, untilMs: number): boolean {
     this.batchSize = 0;
     this.database = this.keyspace.databases[this.databaseIndex] as Database;
     const { database, databaseIndex, expiredRefs, expiredHashes } = this;
     if (database.expires.size === 0) return true;
     const cursor = this.cursors[databaseIndex] as number;
     this.cursors[databaseIndex] = database.expires.scan(cursor, batch, this.visit);
-    for (let i = 0; i < expiredRefs.length; i++) {
-      database.expire(expiredHashes[i] as number, expiredRefs[i] as Ref);
+    const found = expiredRefs.length;
+    let done = 0;
+    while (done < found && (done === 0 || this.clock.elapsedMs() < untilMs)) {
+      const hash = expiredHashes[done] as number;
+      const ref = expiredRefs[done++] as Ref;
+      // An observer may have deleted it.
+      if (!database.expires.has(hash, ref) || !database.hasExpired(ref)) continue;
+      database.expire(hash, ref);
+      this.keyspace.observer.catchUp?.();
     }
-    const expired = expiredRefs.length;
     expiredRefs.length = 0;
     expiredHashes.length = 0;
     this.sampled += this.batchSize;
-    this.expired += expired;
-    return this.batchSize > 0 && expired * 100 <= acceptablePercent * this.batchSize;
+    this.expired += found;
+    if (done === found)
+      return this.batchSize > 0 && found * 100 <= acceptablePercent * this.batchSize;
+    this.cursors[databaseIndex] = cursor;
+    return false;
   }
 }

@@ -28,6 +28,13 @@ export interface KeyspaceObserver {
   flushedAll(): void;
   /** A large value was freed by the command that removed it, which took `ms`. */
   freed(removal: RemovalReason, ms: number): void;
+  /**
+   * Background work has finished with a key, and is about to check its time. Work that observers have postponed is done
+   * now, so that it counts. It may delete other keys.
+   *
+   * @internal
+   */
+  catchUp?(): void;
   /** A slice of active expiry has taken `ms`. */
   expiryCycleRan(ms: number): void;
   /** RESTORE was given a corrupt payload. `message` is for the log. */

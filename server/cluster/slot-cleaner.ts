@@ -3,6 +3,8 @@
  *
  * Until then they are hidden. If such a slot comes back before all its keys are deleted, the rest is deleted at once.
  */
+
+import type { Database } from '../../datatypes/keyspace/database.js';
 import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import { SLICE_MS, scheduleSlice } from '../../datatypes/keyspace/slices.js';
 import { countKeysInSlot, deleteKeysInSlot } from '../../datatypes/keyspace/slot-keys.js';
@@ -13,7 +15,7 @@ const TIME_SHARE = 1 / 2;
 const PAUSE_CHECK_MS = 10;
 const KEYS_PER_STEP = 50;
 /** Limits a slice where the clock stands still, in tests. */
-const MAX_STEPS = 100;
+const SLICE_KEYS = 5000;
 
 interface Job {
   /** The slots that still have keys to delete. */
@@ -25,6 +27,8 @@ export class SlotCleaner {
   private readonly context: ServerContext;
   private readonly isPaused: () => boolean;
   private readonly jobs: Job[] = [];
+  /** The slot and database whose keys were last deleted, if it still has some. */
+  private begun: { readonly slot: number; readonly database: Database } | null = null;
 
   /** @param isPaused - Whether writes are paused. Then no key is deleted: a failover waits for the stream to stand still. */
   constructor(context: ServerContext, isPaused: () => boolean) {
@@ -40,13 +44,7 @@ export class SlotCleaner {
   /** Deletes the keys of these slots, and then calls `done`. */
   clean(slots: Iterable<number>, done: () => void = () => {}): void {
     const job = { slots: new Set(slots), done };
-    const { keyspace, log } = this.context;
-    for (const database of keyspace.databases) {
-      for (const slot of job.slots) {
-        if (countKeysInSlot(database, slot) === 0) continue;
-        log.notice(`Deleting keys in dirty slot ${slot} of database ${database.id}`);
-      }
-    }
+    const { keyspace } = this.context;
     keyspace.hiddenSlots?.hide(job.slots);
     this.jobs.push(job);
     if (this.jobs.length === 1) this.slice();
@@ -79,7 +77,7 @@ export class SlotCleaner {
       return;
     }
     const untilMs = clock.elapsedMs() + durationMs;
-    const maxSteps = (MAX_STEPS * durationMs) / SLICE_MS;
+    const maxSteps = (SLICE_KEYS * durationMs) / SLICE_MS / this.keysPerStep;
     for (let steps = 0; steps < maxSteps && clock.elapsedMs() < untilMs; steps++) {
       const [job] = this.jobs;
       if (job === undefined) return;
@@ -91,27 +89,39 @@ export class SlotCleaner {
         // The primary of a replica decides about its keys.
         this.finish(job.slots, slot);
       }
+      keyspace.observer.catchUp?.();
     }
     if (this.jobs.length > 0) scheduleSlice(keyspace, TIME_SHARE, (ms) => this.slice(ms));
   }
 
   private finish(slots: Set<number>, slot: number): void {
     slots.delete(slot);
+    this.begun = null;
     this.context.keyspace.hiddenSlots?.reveal([slot]);
   }
 
   /** Deletes some keys of a slot. Returns whether it is empty. They live on elsewhere, so there are no keyspace events. */
   private cleanSome(slot: number): boolean {
-    const { effects, keyspace } = this.context;
+    const { effects, keyspace, log } = this.context;
     const command = keyspace.settings.lazyfreeLazyServerDel ? 'UNLINK' : 'DEL';
-    return keyspace.databases.every((database) => {
-      const report = (ref: Ref) => {
-        const key = keyspace.entries.key(ref);
-        effects.propagateBefore(database, [command, key]);
-        effects.changedByServer(database, key);
-      };
-      deleteKeysInSlot(database, slot, RemovalReason.replaced, report, KEYS_PER_STEP);
-      return countKeysInSlot(database, slot) === 0;
-    });
+    const hasKeys = (database: Database): boolean => countKeysInSlot(database, slot) > 0;
+    const database = keyspace.databases.find(hasKeys);
+    if (database === undefined) return true;
+    if (this.begun?.slot !== slot || this.begun.database !== database) {
+      log.notice(`Deleting keys in dirty slot ${slot} of database ${database.id}`);
+      this.begun = { slot, database };
+    }
+    const report = (ref: Ref): void => {
+      const key = keyspace.entries.key(ref);
+      effects.propagateBefore(database, [command, key]);
+      effects.changedByServer(database, key);
+    };
+    deleteKeysInSlot(database, slot, RemovalReason.replaced, report, this.keysPerStep);
+    return !keyspace.databases.some(hasKeys);
+  }
+
+  /** The time that listeners need for a key is unknown. */
+  private get keysPerStep(): number {
+    return this.context.effects.hasListeners ? 1 : KEYS_PER_STEP;
   }
 }

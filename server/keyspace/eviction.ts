@@ -13,6 +13,7 @@
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
+import { scanKeys } from '../../datatypes/keyspace/slot-keys.js';
 import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import type { KeyDict } from '../../datatypes/store/slots/key-dict.js';
 
@@ -156,7 +157,7 @@ export class Eviction {
       this.nextDatabase = (this.nextDatabase + 1) % databases.length;
       const table = this.tableOf(database);
       let ref = table.random(random);
-      if (ref !== NONE && this.keyspace.isHidden(ref)) ref = this.firstVisible(table);
+      if (ref !== NONE && this.keyspace.isHidden(ref)) ref = this.firstVisible(database);
       if (ref === NONE) continue;
       this.remove(database, database.hashOf(ref), ref);
       return true;
@@ -165,18 +166,24 @@ export class Eviction {
   }
 
   /** A key after a random place whose slot is not on its way to this server: such keys must stay. */
-  private firstVisible(table: KeyDict): Ref {
+  private firstVisible(database: Database): Ref {
+    const table = this.tableOf(database);
     const { keyspace } = this;
     let found: Ref = NONE;
     const look = (ref: Ref) => {
       if (found === NONE && !keyspace.isHidden(ref)) found = ref;
     };
+    // Only the table of all keys can skip a whole slot.
+    const scan = (cursor: number): number =>
+      this.isForAllKeys
+        ? scanKeys(database, cursor, 1, look)
+        : table.scan(cursor, MAX_SAMPLED, look);
     for (let cursor = table.randomCursor(keyspace.random); ; ) {
-      cursor = table.scan(cursor, MAX_SAMPLED, look);
+      cursor = scan(cursor);
       if (found !== NONE || cursor === 0) break;
     }
     for (let cursor = 0; found === NONE; ) {
-      cursor = table.scan(cursor, MAX_SAMPLED, look);
+      cursor = scan(cursor);
       if (cursor === 0) break;
     }
     return found;
@@ -209,7 +216,7 @@ export class Eviction {
     if (sampled < count) table.scan(0, count - sampled, add);
     if (sampled > 0) return;
     // All of these are hidden. It does not matter that what follows is no random choice.
-    const ref = this.firstVisible(table);
+    const ref = this.firstVisible(database);
     if (ref !== NONE) add(ref, database.hashOf(ref));
   }
 

@@ -15,6 +15,7 @@ export interface KeyspaceHooksParts {
     streamChanged(database: Database, bytes: Uint8Array, start: number, end: number): void;
   };
   readonly rdbSave: { flushedAll(): void };
+  readonly modules: { reportKeyChanges(): void };
 }
 
 export class KeyspaceHooks implements KeyspaceObserver {
@@ -113,6 +114,10 @@ export class KeyspaceHooks implements KeyspaceObserver {
     const { latency } = this.context;
     if (removal === RemovalReason.expired) latency.note('expire-del', ms);
     else if (removal === RemovalReason.evicted) latency.note('eviction-del', ms);
+  }
+
+  catchUp(): void {
+    this.parts.modules.reportKeyChanges();
   }
 
   expiryCycleRan(ms: number): void {

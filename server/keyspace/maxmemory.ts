@@ -26,7 +26,7 @@ const LONG_REQUEST_BYTES = 256 * 1024;
 const RETRY_PERIOD_MS = 100;
 /** Estimated memory of an element made from an argument, apart from its bytes. */
 const BYTES_PER_ARGUMENT = 100;
-/** Keys evicted between two looks at the clock. */
+/** Keys evicted between two looks at the clock, unless there are listeners: their work for one key is unknown. */
 const KEYS_PER_LOOK = 16;
 /** Up to this share of `maxmemory`, eviction may fall behind the writes to keep its time limit. */
 const TOLERATED_SHARE = 0.01;
@@ -240,7 +240,7 @@ export class Maxmemory {
    * delays nobody.
    */
   private evict(): boolean {
-    const { clock, config, latency } = this.context;
+    const { clock, config, effects, latency } = this.context;
     const { maxmemory, maxmemoryEvictionTenacity } = config.values;
     const startMs = clock.elapsedMs();
     const untilMs = startMs + evictionTimeLimitMs(maxmemoryEvictionTenacity);
@@ -258,7 +258,8 @@ export class Maxmemory {
       excessBytes = this.excessBytes;
       if (hasReclaimed && excessBytes >= bytesBefore) toleratedBytes += STEP_BYTES;
       const mayPause =
-        excessBytes <= toleratedBytes && (hasReclaimed || steps % KEYS_PER_LOOK === 0);
+        excessBytes <= toleratedBytes &&
+        (hasReclaimed || effects.hasListeners || steps % KEYS_PER_LOOK === 0);
       if (mayPause && clock.elapsedMs() >= untilMs) break;
     }
     latency.note('eviction-cycle', clock.elapsedMs() - startMs);
