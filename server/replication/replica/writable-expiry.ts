@@ -4,6 +4,7 @@
  */
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import { KeyTable, TableKey } from '../../../datatypes/keyspace/key-table.js';
+import { SLICE_MS, scheduleSlice } from '../../../datatypes/keyspace/slices.js';
 import { NONE } from '../../../datatypes/store/arena.js';
 import type { Clients } from '../../clients/clients.js';
 import type { ServerContext } from '../../context/context.js';
@@ -20,12 +21,15 @@ export class WritableReplicaExpiry implements KeyListener {
   /** The keys that the current pass has yet to visit. */
   private unvisited: Iterator<TableKey, undefined> | null = null;
   private addedCount = 0;
+  /** How many keys that have not expired may still be passed over before the next tick. */
+  private left = 0;
+  private isScheduled = false;
 
   constructor(context: ServerContext, clients: Pick<Clients, 'executing'>) {
     this.context = context;
     this.clients = clients;
     context.config.onChange('replica-read-only', () => this.update());
-    context.cron.every('keys of a writable replica', () => this.expire());
+    context.cron.every('keys of a writable replica', () => this.tick());
   }
 
   /** To be called when the server's role has changed. */
@@ -65,14 +69,26 @@ export class WritableReplicaExpiry implements KeyListener {
     for (const { key, hash } of ofOther) this.keys.add(new TableKey(one, key, hash));
   }
 
-  private expire(): void {
-    const { dataset, isReplica, keyspace } = this.context;
-    let left = KEYS_PER_TICK + 2 * this.addedCount;
+  private tick(): void {
+    this.left = KEYS_PER_TICK + 2 * this.addedCount;
     this.addedCount = 0;
+    if (!this.isScheduled) this.expire(SLICE_MS);
+  }
+
+  private expire(durationMs: number): void {
+    const { busy, clock, dataset, isReplica, keyspace } = this.context;
+    this.isScheduled = false;
+    if (busy !== null) return;
     const isIdle = this.keys.size === 0 || !keyspace.activeExpiry.enabled || dataset.isLoading;
     this.unvisited = isIdle ? null : (this.unvisited ?? this.keys[Symbol.iterator]());
     if (this.unvisited === null) return;
-    while (left > 0) {
+    const untilMs = clock.elapsedMs() + durationMs;
+    for (let steps = 0; this.left > 0; steps++) {
+      if (steps > 0 && clock.elapsedMs() >= untilMs) {
+        this.isScheduled = true;
+        scheduleSlice(keyspace, keyspace.activeExpiry.timeShare, (ms) => this.expire(ms));
+        break;
+      }
       const item = this.unvisited.next().value;
       if (item === undefined) {
         this.unvisited = null;
@@ -86,11 +102,12 @@ export class WritableReplicaExpiry implements KeyListener {
       }
       const ref = database.keys.find(hash, key, 0, key.length);
       if (ref !== NONE && !database.hasExpired(ref)) {
-        left--;
+        this.left--;
         continue;
       }
       this.keys.remove(item);
       if (ref !== NONE) database.expire(hash, ref);
+      keyspace.observer.catchUp?.();
     }
     this.context.effects.endBackgroundUnit();
   }
