@@ -32,9 +32,9 @@ export const hrandfield = command(
   },
   (call) => {
     if (call.argc > 2) return replySample(call);
-    const hash = readHash(call, 1);
-    if (hash.visibleSize === 0) return call.reply.nil();
-    hash.visitRandom((field) => replyView(call, field));
+    const replyOne = readHash(call, 1).randomVisitor((field) => replyView(call, field));
+    if (replyOne === null) call.reply.nil();
+    else replyOne();
   },
   { takesFastPath: true },
 );
@@ -46,37 +46,44 @@ function replySample(call: Call): void {
   const withValues = call.argc === 4;
   if (withValues && (count < -(INT64_MAX / 2n) || count > INT64_MAX / 2n)) throw OUT_OF_RANGE;
   const hash = readHash(call, 1);
-  const visible = hash.visibleSize;
-  const repeats = count < 0n && visible > 0;
   const wanted = Number(count < 0n ? -count : count);
-  const sent = repeats ? wanted : Math.min(Math.max(0, Number(count)), visible);
-  if (repeats) checkRandomCount(wanted);
   const nested = withValues && call.reply.resp === 3;
-  call.reply.array(withValues && !nested ? sent * 2 : sent);
+  const begin = (sent: number): void => call.reply.array(withValues && !nested ? sent * 2 : sent);
   const visit: PairVisitor = (field, value) => {
     if (nested) call.reply.array(2);
     replyView(call, field);
     if (withValues) replyView(call, value);
   };
-  if (repeats) for (let i = 0; i < wanted && !call.reply.isDiscarding; i++) hash.visitRandom(visit);
-  else visitDifferent(hash, sent, visible, call.random, visit);
+  if (count >= 0n) return visitDifferent(hash, wanted, call.random, begin, visit);
+  const replyOne = hash.randomVisitor(visit);
+  if (replyOne === null) return begin(0);
+  checkRandomCount(wanted);
+  begin(wanted);
+  for (let i = 0; i < wanted && !call.reply.isDiscarding; i++) replyOne();
 }
 
-/** Visits `count` different random fields of the `of` that the hash has. */
+/** Visits up to `count` different random fields, after it has passed their number to `begin`. */
 function visitDifferent(
   hash: HashValue,
   count: number,
-  of: number,
   random: Random,
+  begin: (count: number) => void,
   visit: PairVisitor,
 ): void {
-  if (count === of) hash.forEach(visit);
-  else if (hash.table !== null && count * SAMPLING_RATIO < of)
-    hash.visitFew(hash.table, count, visit);
-  else visitSample(hash, count, of, random, visit);
+  const { table } = hash;
+  if (table !== null && count * SAMPLING_RATIO < table.size) {
+    const fields = hash.drawFew(table, count);
+    begin(fields.length);
+    for (const ref of fields) hash.visitField(table, ref, visit);
+    return;
+  }
+  const visible = hash.visibleSize;
+  begin(Math.min(count, visible));
+  if (count >= visible) hash.forEach(visit);
+  else visitSample(hash, count, visible, random, visit);
 }
 
-/** As `visitDifferent`, in one walk through the hash. Source: Knuth, TAOCP 3.4.2, algorithm S. */
+/** Visits `count` random fields of the `of` that the hash has, in one walk. Source: Knuth, TAOCP 3.4.2, algorithm S. */
 function visitSample(
   hash: HashValue,
   count: number,

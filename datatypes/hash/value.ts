@@ -24,6 +24,7 @@ import { type FieldExpireTime, FieldTable } from '../store/encodings/field-table
 import { Listpack } from '../store/encodings/listpack.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
 import { Encoding, NEVER, Type, ValueView } from '../store/entry.js';
+import { FieldSampler } from './field-sampler.js';
 
 /** The most that a listpack adds to the bytes of a field and its value. */
 const PAIR_BYTES = 20;
@@ -397,37 +398,24 @@ export class HashValue {
     });
   }
 
-  /** Visits a random field. At least one must not be expired. */
-  visitRandom(visit: PairVisitor): void {
-    const { table, listpack, keyspace } = this;
-    if (table === null) {
-      this.visitPacked(listpack.seek(keyspace.random.int(this.size) * 2), visit);
-      return;
-    }
-    for (let tries = 0; tries < RANDOM_TRIES; tries++) {
-      const ref = table.fields.random(keyspace.random);
-      if (!this.isExpired(table, ref)) return this.visitField(table, ref, visit);
-    }
-    // Nearly all fields are expired, so the others are counted through.
-    let left = keyspace.random.int(this.visibleSize);
-    this.forEach((field, value) => {
-      if (left-- === 0) visit(field, value);
-    });
+  /** Returns a function that visits a random field at each call, or null if all fields have expired. */
+  randomVisitor(visit: PairVisitor): (() => void) | null {
+    const { table, listpack, size } = this;
+    const { random } = this.keyspace;
+    if (size === 0) return null;
+    if (table === null) return () => this.visitPacked(listpack.seek(random.int(size) * 2), visit);
+    const sampler = new FieldSampler(table, random, this.nowMs);
+    if (table.expiries.earliestMs < this.nowMs && sampler.one() === NONE) return null;
+    return () => this.visitField(table, sampler.one(), visit);
   }
 
-  /** Visits `count` different random fields, much fewer than the hash has: draws them one by one. */
-  visitFew(table: FieldTable, count: number, visit: PairVisitor): void {
+  /** Returns up to `count` different random fields, which must be much fewer than the table has. */
+  drawFew(table: FieldTable, count: number): Ref[] | Uint32Array {
     this.keyspace.heap.reserve(count * HeapBytes.setEntry);
-    const taken = new Set<Ref>();
-    while (taken.size < count) {
-      const ref = table.fields.random(this.keyspace.random);
-      if (taken.has(ref) || this.isExpired(table, ref)) continue;
-      taken.add(ref);
-      this.visitField(table, ref, visit);
-    }
+    return new FieldSampler(table, this.keyspace.random, this.nowMs).different(count);
   }
 
-  private visitField(table: FieldTable, ref: Ref, visit: PairVisitor): void {
+  visitField(table: FieldTable, ref: Ref, visit: PairVisitor): void {
     visit(table.viewField(ref, this.field), table.viewValue(ref, this.value));
   }
 
@@ -447,8 +435,6 @@ export class HashValue {
     return listpack.next(at);
   }
 }
-
-const RANDOM_TRIES = 100;
 
 /** The hash of entry `ref`, valid until the next call. */
 function hashAt(call: Call, ref: Ref): HashValue {

@@ -1,0 +1,86 @@
+/**
+ * Chooses random fields of a large hash for one command, and skips those that have expired.
+ *
+ * It draws from the whole table while that succeeds often enough. Otherwise it lists the live fields once, so that no
+ * command costs much more than one pass through the table, however many fields it returns.
+ */
+import type { Random } from '../random.js';
+import { NONE, type Ref } from '../store/arena.js';
+import { ElementBatch } from '../store/dict-segment.js';
+import type { FieldTable } from '../store/encodings/field-table.js';
+import { NEVER } from '../store/entry.js';
+
+/** The fields are listed after one failed draw for every so many of them, plus `MIN_MISSES`. */
+const FIELDS_PER_MISS = 32;
+const MIN_MISSES = 32;
+
+export class FieldSampler {
+  private readonly table: FieldTable;
+  private readonly random: Random;
+  private readonly nowMs: number;
+  private missesLeft: number;
+  private live: Uint32Array | null = null;
+
+  /** @param nowMs - Fields with an earlier expire time have expired. */
+  constructor(table: FieldTable, random: Random, nowMs: number) {
+    this.table = table;
+    this.random = random;
+    this.nowMs = nowMs;
+    this.missesLeft = MIN_MISSES + Math.floor(table.size / FIELDS_PER_MISS);
+  }
+
+  /** Returns a random field, or NONE if all have expired. */
+  one(): Ref {
+    const ref = this.draw();
+    if (ref !== NONE) return ref;
+    this.live ??= this.listLive();
+    return this.live.length === 0 ? NONE : (this.live[this.random.int(this.live.length)] as Ref);
+  }
+
+  /** Returns `count` different fields, or all if there are fewer. */
+  different(count: number): Ref[] | Uint32Array {
+    const taken = new Set<Ref>();
+    for (let repeats = 0; taken.size < count; ) {
+      const ref = this.draw();
+      if (ref === NONE || (taken.has(ref) && ++repeats > count)) return this.shuffled(count);
+      taken.add(ref);
+    }
+    return [...taken];
+  }
+
+  /** Returns NONE once too many draws have failed. */
+  private draw(): Ref {
+    for (; this.missesLeft > 0; this.missesLeft--) {
+      const ref = this.table.fields.random(this.random);
+      if (this.isLive(ref)) return ref;
+    }
+    return NONE;
+  }
+
+  private shuffled(count: number): Uint32Array {
+    const live = this.listLive();
+    for (let i = 0; i < Math.min(count, live.length); i++) {
+      const other = i + this.random.int(live.length - i);
+      [live[i], live[other]] = [live[other] as Ref, live[i] as Ref];
+    }
+    return live.subarray(0, count);
+  }
+
+  private listLive(): Uint32Array {
+    const live = new Uint32Array(this.table.size);
+    const batch = new ElementBatch();
+    let count = 0;
+    this.table.fields.forEachBatch(batch, () => {
+      for (let i = 0; i < batch.count; i++) {
+        const ref = batch.refs[i] as Ref;
+        if (this.isLive(ref)) live[count++] = ref;
+      }
+    });
+    return live.subarray(0, count);
+  }
+
+  private isLive(ref: Ref): boolean {
+    const ms = this.table.expireAtMs(ref);
+    return ms === NEVER || ms >= this.nowMs;
+  }
+}
