@@ -1,4 +1,6 @@
 /** XDEL, and XDELEX and XACKDEL, which take the consumer groups into account. */
+
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { ID_COUNT_NOT_POSITIVE } from '../../protocol/refusals/streams.js';
 import { block, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
@@ -77,7 +79,7 @@ class Deletion {
   private readonly stream: Stream;
   private readonly deleted = new ArgumentList();
   /** The arguments whose IDs are pending no longer, by the name of their group. */
-  private readonly acknowledged = new Map<string, ArgumentList>();
+  private readonly acknowledged = new TextMap<string, ArgumentList>();
   private changes = 0;
   /** The index of the argument with the current ID. */
   private idAt = 0;

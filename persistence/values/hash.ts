@@ -8,6 +8,7 @@ import { type FieldExpireTime, FieldTable } from '../../datatypes/store/encoding
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
+import { TextSet } from '../../protocol/bytes/text-map.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { Request } from '../../protocol/request.js';
 import { Corruption } from '../rdb/corruption.js';
@@ -173,7 +174,8 @@ function pairsReader(hasExpiry: boolean): ValueReader {
     const builder = new HashBuilder(keyspace, reader, metadata);
     if (hasExpiry || count > keyspace.settings.hashMaxListpackEntries) {
       builder.hash.leaveListpack();
-      builder.hash.reserve(reader.plausible(count));
+      const mayDropFields = hasExpiry && Boolean(metadata.dropFieldsBeforeMs);
+      if (!mayDropFields) builder.hash.reserve(reader.plausible(count));
     }
     return builder.readPairs(count, () => {
       reader.text();
@@ -280,7 +282,7 @@ class FieldMarks {
 }
 
 function hasDuplicateFields(listpack: Listpack): boolean {
-  const fields = new Set<string>();
+  const fields = new TextSet();
   for (let p = listpack.first(); p !== 0; p = listpack.next(listpack.next(p))) {
     const field = Buffer.from(listpack.copyOf(p)).toString('latin1');
     if (fields.has(field)) return true;

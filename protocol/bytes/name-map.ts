@@ -7,6 +7,7 @@
  *
  * Entries are in the order of insertion, except that a reused one keeps its position.
  */
+import { TextMap } from './text-map.js';
 
 /** V8 rebuilds a smaller table often enough. */
 const MIN_LARGE_SIZE = 64;
@@ -16,7 +17,7 @@ const BATCH_SHARE = 1 / 32;
 const CHARACTERS_PER_ENTRY = 64;
 
 export class NameMap<K extends string | number, V extends object | number> {
-  private readonly entries = new Map<K, V | undefined>();
+  private readonly entries = new TextMap<K, V | undefined>();
   private emptyCount = 0;
   /** The keys that were deleted since the last batch. Some are in use again. */
   private deleted: K[] = [];

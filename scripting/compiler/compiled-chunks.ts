@@ -11,6 +11,7 @@
 
 import { LRUCache } from 'lru-cache';
 import { type HasRoom, type HeapCache, OLD_BYTES, registerCache } from '../../datatypes/heap.js';
+import { cacheKeyOf } from '../../protocol/bytes/text-map.js';
 import type { Code } from '../machine/code.js';
 import { bytesOf } from './code-size.js';
 import { Compiler } from './compiler.js';
@@ -28,7 +29,6 @@ export class CompiledChunks implements HeapCache {
     this.codes = new LRUCache({
       max: MAX_CHUNKS,
       maxSize: mostBytes,
-      sizeCalculation: (code, key) => key.length + bytesOf(code),
     });
   }
 
@@ -46,11 +46,11 @@ export class CompiledChunks implements HeapCache {
    * @throws {ScriptSyntaxError} When it is not valid Lua.
    */
   codeOf(source: string, chunk: string, hasRoom?: HasRoom): Code {
-    const key = `${chunk}\0${source}`;
+    const key = cacheKeyOf(`${chunk}\0${source}`);
     const known = this.codes.get(key);
     if (known !== undefined) return known;
     const code = this.compiler.compile(source, chunk, hasRoom);
-    this.codes.set(key, code);
+    this.codes.set(key, code, { size: chunk.length + source.length + bytesOf(code) });
     return code;
   }
 

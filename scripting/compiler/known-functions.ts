@@ -8,6 +8,7 @@
  * variables differ.
  */
 import { LRUCache } from 'lru-cache';
+import { cacheKeyOf } from '../../protocol/bytes/text-map.js';
 import { type Code, type Instruction, Op } from '../machine/code.js';
 import { bytesOf } from './code-size.js';
 import { upvaluesOf } from './decode.js';
@@ -33,11 +34,10 @@ export class KnownFunctions {
   private readonly functions = new LRUCache<string, KnownFunction>({
     max: MAX_FUNCTIONS,
     maxSize: MAX_BYTES,
-    sizeCalculation: ({ code }, text) => text.length + bytesOf(code),
   });
 
   get(text: string): KnownFunction | undefined {
-    return this.functions.get(text);
+    return this.functions.get(cacheKeyOf(text));
   }
 
   add(text: string, line: number, code: Code): void {
@@ -45,7 +45,11 @@ export class KnownFunctions {
     if (names !== null && names.length <= MAX_NAMES) {
       // A substring would keep the whole source in memory.
       const copy = Buffer.from(text, 'latin1').toString('latin1');
-      this.functions.set(copy, { code, line, names });
+      this.functions.set(
+        cacheKeyOf(copy),
+        { code, line, names },
+        { size: text.length + bytesOf(code) },
+      );
     }
   }
 }

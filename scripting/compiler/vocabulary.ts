@@ -1,4 +1,6 @@
 /** Cache of tokens by their source text, so that each is made once. */
+
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import { ParserString } from './surroundings.js';
 import { KEYWORDS, Word } from './words.js';
 
@@ -56,8 +58,8 @@ export class TokenTable {
   /** Estimated memory of the cached texts and their tokens, in bytes. */
   size = 0;
   /** Tokens by source text, with the white space before them. */
-  private readonly tokens = new Map<string, Token>();
-  private readonly strings = new Map<string, ParserString>();
+  private readonly tokens = new TextMap<string, Token>();
+  private readonly strings = new TextMap<string, ParserString>();
 
   /** Returns the one object for a text. */
   string(text: string): ParserString {

@@ -14,6 +14,7 @@
  */
 
 import { heapHasRoom } from '../../datatypes/heap.js';
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import { hashNumber, hashString } from './hashes.js';
 import type { LuaValue } from './values.js';
 import { Userdata } from './values.js';
@@ -432,7 +433,7 @@ export class Table {
     this.values = nils(size, undefined);
     this.hashes = zeros(size, 0);
     this.lastFree = size;
-    this.index = size > SCANNED_NODES ? new Map() : null;
+    this.index = size > SCANNED_NODES ? new TextMap() : null;
   }
 }
 

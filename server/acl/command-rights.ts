@@ -6,6 +6,7 @@
  * command is added.
  */
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
+import { TextMap, TextSet } from '../../protocol/bytes/text-map.js';
 import type { Request } from '../../protocol/request.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';
@@ -15,13 +16,13 @@ export class CommandRights {
   /** Whether all commands were allowed before the first of `rules`: so are commands to come. */
   private beginsWithAll = false;
   /** Whether each rule allows or denies, by its name in lower case, in the order in which they were given. */
-  private readonly rules = new Map<string, boolean>();
+  private readonly rules = new TextMap<string, boolean>();
   /** By command: the names of the rules for its subcommands or first arguments. */
-  private readonly narrowerRules = new Map<string, Set<string>>();
+  private readonly narrowerRules = new TextMap<string, TextSet>();
   /** By the ID of a command: 1 if it is allowed. */
   private allowed = new Uint8Array(0);
   /** By the ID of a command that is not allowed: the first arguments with which it is, in lower case. */
-  private readonly firstArguments = new Map<number, Set<string>>();
+  private readonly firstArguments = new Map<number, TextSet>();
 
   constructor(commands: CommandTable) {
     this.commands = commands;
@@ -33,7 +34,7 @@ export class CommandRights {
     copy.beginsWithAll = this.beginsWithAll;
     for (const [name, allows] of this.rules) copy.record(name, allows);
     copy.allowed = this.allowed.slice();
-    for (const [id, words] of this.firstArguments) copy.firstArguments.set(id, new Set(words));
+    for (const [id, words] of this.firstArguments) copy.firstArguments.set(id, new TextSet(words));
     return copy;
   }
 
@@ -87,10 +88,7 @@ export class CommandRights {
     this.rules.set(name, allows);
     if (!name.includes('|')) return;
     const command = name.slice(0, name.indexOf('|'));
-    this.narrowerRules.set(
-      command,
-      (this.narrowerRules.get(command) ?? new Set<string>()).add(name),
-    );
+    this.narrowerRules.set(command, (this.narrowerRules.get(command) ?? new TextSet()).add(name));
   }
 
   /** The rules that make these rights, as ACL LIST shows them. */
@@ -165,7 +163,7 @@ export class CommandRights {
     if (entry.subcommands !== null) throw new InvalidRule(RuleFault.unknownCommand);
     // A blank or line end in the argument would become a rule or a user of its own in a saved file.
     if (hasBlanks(name)) throw new InvalidRule(RuleFault.syntax);
-    const words = this.firstArguments.get(entry.id) ?? new Set<string>();
+    const words = this.firstArguments.get(entry.id) ?? new TextSet();
     this.firstArguments.set(entry.id, words.add(name.slice(bar + 1)));
   }
 }

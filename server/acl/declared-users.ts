@@ -1,4 +1,6 @@
 /** The users and roles that `user` and `role` lines of the configuration file declare. */
+
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import type { LogWriter } from '../log/log.js';
 import { hasBlanks, RuleFault } from './invalid-rule.js';
 import type { UserSettings } from './rights.js';
@@ -9,9 +11,9 @@ import type { UsersAndRoles } from './users.js';
 
 export class DeclaredUsers {
   private readonly settings: UserSettings;
-  private readonly rulesByName = new Map<string, readonly string[]>();
+  private readonly rulesByName = new TextMap<string, readonly string[]>();
 
-  private readonly rulesOfRoles = new Map<string, readonly string[]>();
+  private readonly rulesOfRoles = new TextMap<string, readonly string[]>();
 
   constructor(settings: UserSettings) {
     this.settings = settings;
@@ -63,7 +65,7 @@ export class DeclaredUsers {
   }
 
   private makeRoles(log: LogWriter): Map<string, Role> | null {
-    const roles = new Map<string, Role>();
+    const roles = new TextMap<string, Role>();
     for (const [name, rules] of this.rulesOfRoles) {
       const role = new Role(name, this.settings);
       const [faulty] = role.changeEach(rules);

@@ -12,6 +12,7 @@ import {
   TRAILING_COMMENT,
   trimmed,
 } from '../../persistence/text-file.js';
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { hasBlanks, RuleFault } from './invalid-rule.js';
@@ -103,7 +104,7 @@ export class AclFile {
 
 /** The comment lines above each user and role, by `subjectOf`, and those after the last one. */
 function commentsIn(text: string) {
-  const above = new Map<string, readonly string[]>();
+  const above = new TextMap<string, readonly string[]>();
   const pending: string[] = [];
   for (const line of text.split('\n').map(trimmed)) {
     if (isComment(line)) pending.push(line);
@@ -147,8 +148,8 @@ function readAclFile(
   users: Users,
   warn: (warning: string) => void,
 ): AclFileContents {
-  const found = new Map<string, User>();
-  const roles = new Map<string, Role>();
+  const found = new TextMap<string, User>();
+  const roles = new TextMap<string, Role>();
   const lines = [...contentLines(text)];
   const isRole = (line: { readonly text: string }) => /^role\s+\S/i.test(line.text);
   let errors = '';

@@ -1,5 +1,6 @@
 /** The glob patterns of a selector: which keys it allows to read and to write, and which channels. */
 import { globMatch, latin1 } from '../../protocol/bytes/bytes.js';
+import { TextMap, TextSet } from '../../protocol/bytes/text-map.js';
 import { KeyAccess } from '../command-table/keys.js';
 import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';
 
@@ -19,7 +20,7 @@ export class KeyPatterns {
   /** Whether all keys are allowed: `~*`. There are no patterns then. */
   allowsAll = false;
   private patterns: KeyPattern[] = [];
-  private readonly byText = new Map<string, KeyPattern>();
+  private readonly byText = new TextMap<string, KeyPattern>();
 
   copy(): KeyPatterns {
     const copy = new KeyPatterns();
@@ -97,13 +98,13 @@ export class ChannelPatterns {
   allowsAll = false;
   /** In the order in which they were added. */
   patterns: string[] = [];
-  private known = new Set<string>();
+  private known = new TextSet();
 
   copy(): ChannelPatterns {
     const copy = new ChannelPatterns();
     copy.allowsAll = this.allowsAll;
     copy.patterns = [...this.patterns];
-    copy.known = new Set(this.known);
+    copy.known = new TextSet(this.known);
     return copy;
   }
 

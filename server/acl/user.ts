@@ -1,6 +1,7 @@
 /** A user: passwords and rights. ACL SETUSER changes them rule by rule. */
 import { timingSafeEqual } from 'node:crypto';
 import { digestText } from '../../protocol/bytes/digests.js';
+import { TextSet } from '../../protocol/bytes/text-map.js';
 import { InvalidRule, RuleFault } from './invalid-rule.js';
 import { type FaultyRule, faultsOf, Rights, type Selectors } from './rights.js';
 import type { Role, Roles } from './role.js';
@@ -150,7 +151,7 @@ export class User extends Rights {
 
 /** @param list - Names with commas between them. */
 function namedRoles(list: string, roles: Roles): Role[] {
-  const names = new Set(list.split(','));
+  const names = new TextSet(list.split(','));
   if (names.has('')) throw new InvalidRule(RuleFault.syntax);
   return [...names].map((name) => {
     const role = roles.get(name);

@@ -7,6 +7,7 @@
 import type { Arena } from '../../datatypes/store/arena.js';
 import { compareBytes, latin1 } from '../../protocol/bytes/bytes.js';
 import { type BytesHash, BytesMap } from '../../protocol/bytes/bytes-map.js';
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import type { Client } from '../clients/state/client.js';
 import type { Prefix } from '../clients/state/tracking-state.js';
 
@@ -46,7 +47,7 @@ export class TrackingBroadcast {
   add(client: Client, name: Uint8Array): Prefix {
     let prefix = this.prefixes.get(name);
     if (prefix === undefined) {
-      prefix = { name, clients: new Set(), changed: new Map() };
+      prefix = { name, clients: new Set(), changed: new TextMap() };
       this.prefixes.add(name, prefix);
       this.lengths.set(name.length, (this.lengths.get(name.length) ?? 0) + 1);
       this.arena.outsideBytes += PREFIX_BYTES + name.length;
@@ -87,7 +88,7 @@ export class TrackingBroadcast {
     this.pendingCount = 0;
     for (const prefix of prefixes) {
       const { changed } = prefix;
-      prefix.changed = new Map();
+      prefix.changed = new TextMap();
       const names = [...changed.keys()].sort();
       const keys = names.map(latin1);
       for (const client of prefix.clients) {

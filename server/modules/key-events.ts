@@ -3,6 +3,7 @@
 import type { Database } from '../../datatypes/keyspace/database.js';
 import type { ModuleState } from '../../modules/module.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { TextSet } from '../../protocol/bytes/text-map.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
 import { Request } from '../../protocol/request.js';
 import type { ServerContext } from '../context/context.js';
@@ -15,7 +16,7 @@ import type { KeyListener } from '../context/key-changes.js';
 const MAX_IN_SET = 10_000;
 
 class ChangedKeys {
-  private readonly recent = new Set<string>();
+  private readonly recent = new TextSet();
   /** The keys are the arguments of these requests. */
   private earlier: PackedRequests | null = null;
   /** The recent keys of which only the expire time has changed. */

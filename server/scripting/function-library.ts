@@ -1,5 +1,6 @@
 /** Function libraries: reads the source code that FUNCTION LOAD gets. */
 import { untilZero } from '../../protocol/bytes/bytes.js';
+import { TextSet } from '../../protocol/bytes/text-map.js';
 import {
   BAD_FUNCTION_NAME,
   BAD_LIBRARY_NAME,
@@ -40,7 +41,7 @@ export class Library {
 
   /** @throws {Refusal} When there is no function, or a name is invalid or used twice. */
   constructor(name: string, source: string, functions: readonly LibraryFunction[]) {
-    const names = new Set<string>();
+    const names = new TextSet();
     for (const each of functions) {
       if (!GOOD_NAME.test(each.name)) throw BAD_FUNCTION_NAME;
       if (names.has(each.name)) throw FUNCTION_TWICE;

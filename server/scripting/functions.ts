@@ -1,6 +1,7 @@
 /** All function libraries of a server. */
 import type { HeapGuard } from '../../datatypes/heap.js';
 import { NameMap } from '../../protocol/bytes/name-map.js';
+import { TextMap, TextSet } from '../../protocol/bytes/text-map.js';
 import {
   functionExists,
   LIBRARY_NOT_FOUND,
@@ -89,8 +90,8 @@ export class Functions {
    * @throws {Refusal} When one of them cannot be loaded. Nothing has changed then.
    */
   restore(sources: Iterable<string>, policy: RestorePolicy, isTimed = true): void {
-    const loaded = new Map<string, Library>();
-    const names = new Set<string>();
+    const loaded = new TextMap<string, Library>();
+    const names = new TextSet();
     for (const source of sources) {
       const { name, code } = readLibrarySource(source);
       if (loaded.has(name)) throw libraryExists(name);
@@ -203,7 +204,7 @@ export class Functions {
 }
 
 /** Adds the lower-case names of a library's functions to `names`. @throws {Refusal} When one is in there already. */
-function checkAmong({ functions }: Library, names: Set<string>): void {
+function checkAmong({ functions }: Library, names: TextSet): void {
   for (const { name } of functions) if (names.has(name.toLowerCase())) throw functionExists(name);
   for (const { name } of functions) names.add(name.toLowerCase());
 }

@@ -52,7 +52,7 @@ export class ScriptRun {
   /** In a cluster: the slot of its keys, as far as it has used or declared any; else null. */
   slot: number | null = null;
   /** Its keys as byte strings, once `require-declared-keys` has needed them. */
-  declaredKeys: ReadonlySet<string> | null = null;
+  declaredKeys: Pick<ReadonlySet<string>, 'has'> | null = null;
   /** The RESP version of replies to its commands: `redis.setresp`. */
   resp: RespVersion = 2;
   /** The `Destination` bits that its writes are propagated to: `redis.set_repl`. */
