@@ -5,6 +5,7 @@
 import { RequestArguments } from '../../datatypes/command/arguments.js';
 import type { Command } from '../../datatypes/command/command.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
+import { TextSet } from '../../protocol/bytes/text-map.js';
 import { CROSS_SLOT } from '../../protocol/refusals/cluster.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { SCRIPT_UNKNOWN_COMMAND, undeclaredKey } from '../../protocol/refusals/scripts.js';
@@ -24,7 +25,7 @@ type Explanation = Omit<Rejection, 'command'>;
 interface RunningScript {
   /** The EVAL or FCALL. */
   readonly request: Request;
-  declaredKeys: ReadonlySet<string> | null;
+  declaredKeys: Pick<ReadonlySet<string>, 'has'> | null;
 }
 
 const SEVERAL_SLOTS: Explanation = {
@@ -187,6 +188,6 @@ function argumentsOf(request: Request): RequestArguments {
 }
 
 /** The keys of an EVAL or FCALL. The script has the same strings in a table, which counts towards its limits. */
-function declaredKeysOf(words: RequestArguments): Set<string> {
-  return new Set(Array.from({ length: words.int(2) }, (_, i) => words.text(3 + i)));
+function declaredKeysOf(words: RequestArguments): TextSet {
+  return new TextSet(Array.from({ length: words.int(2) }, (_, i) => words.text(3 + i)));
 }

@@ -7,6 +7,7 @@
  */
 import murmur from 'murmurhash3js-revisited';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
+import { TextMap } from '../../protocol/bytes/text-map.js';
 
 const COLUMN_BITS = 11;
 /** One hash gives the column in each row, by multiply-shift with these odd numbers. */
@@ -27,7 +28,7 @@ export class KeySketch {
   private readonly seed: number;
   private readonly counters = new Uint32Array(ROW_FACTORS.length << COLUMN_BITS);
   /** The candidates, by database and key: keys with equal hashes stay apart. */
-  private readonly top = new Map<string, KeyCount>();
+  private readonly top = new TextMap<string, KeyCount>();
   /** No candidate has a lower count than this, once there are `capacity` of them. */
   private floor = 0;
 

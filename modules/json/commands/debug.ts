@@ -1,5 +1,6 @@
 /** JSON.DEBUG. The KEYTABLE subcommands are about valkey-json's shared table of names, which we do not have. */
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import {
@@ -140,7 +141,7 @@ function record(
 }
 
 function countNames(call: Call, session: JsonSession): void {
-  const names = new Set<string>();
+  const names = new TextSet();
   let members = 0;
   const note = (_depth: number, name: Node | null) => {
     if (name === null) return;

@@ -2,6 +2,8 @@
  * JSON.MSET. Each triple sees the result of those before it. All are applied to copies of the documents, which replace
  * them at the end, so an error in any triple changes nothing.
  */
+
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import { wrongArity } from '../../../protocol/refusals/common.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import { block, type Call, key, many, text } from '../../module.js';
@@ -25,7 +27,7 @@ export const mset = jsonCommand(
   },
   (call, session) => {
     if (call.argc % 3 !== 1) throw wrongArity('JSON.MSET');
-    const drafts = new Map<string, Draft>();
+    const drafts = new TextMap<string, Draft>();
     for (let i = 1; i < call.argc; i += 3) {
       check(call, session, i);
       const name = call.text(i);
@@ -67,7 +69,7 @@ class Draft {
   private readonly keyAt: number;
   private replacesKey = false;
   /** The members that the planned changes add. */
-  private added: Set<string> | null = null;
+  private added: TextSet | null = null;
 
   constructor(call: Call, session: JsonSession, keyAt: number) {
     this.call = call;
@@ -124,7 +126,7 @@ class Draft {
       selection = session.select(this.root, path, 'set');
     }
     planSet(session, selection, checkedValue(call, session, i + 2, this.root, selection));
-    this.added ??= new Set();
+    this.added ??= new TextSet();
     for (const member of membersAddedBy(selection)) {
       call.heap.reserve(100 + member.length);
       this.added.add(member);
