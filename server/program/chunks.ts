@@ -18,6 +18,8 @@ export type Chunk = (
 ) => ChunkExports;
 
 export class Chunks {
+  /** The end of the names of the files with compiled code. */
+  cacheSuffix = '.cache';
   private readonly loaded = new Map<string, ChunkExports>();
   private readonly scripts = new Map<string, CompiledScript>();
   private readonly readAhead = new Map<string, Buffer>();
@@ -57,7 +59,7 @@ export class Chunks {
     if (compiled === undefined) {
       const file = CHUNK_FILES[chunk] as string;
       const bytes = this.readAhead.get(chunk) ?? readOwnFile(file);
-      compiled = compileScript(file, bytes.toString('latin1'));
+      compiled = compileScript(file, bytes.toString('latin1'), this.cacheSuffix);
       this.readAhead.delete(chunk);
       this.scripts.set(chunk, compiled);
       this.onLoad(compiled);

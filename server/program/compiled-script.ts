@@ -30,14 +30,14 @@ const WRITE_DELAYS_MS = [20, 100, 500];
  * V8 does not notice if compiled code is of another file with the same name and length: so the name must change with
  * the contents.
  */
-export function compileScript(name: string, text: string): CompiledScript {
+export function compileScript(name: string, text: string, suffix = '.cache'): CompiledScript {
   const path = ownPath(name);
-  const cachedData = readCode(`${name}.cache`);
+  const cachedData = readCode(`${name}${suffix}`);
   const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
   // V8 refuses what another version of it has written.
   let isWanted = script.cachedDataRejected !== false && !IS_EXECUTABLE;
   const keep = () => {
-    isWanted &&= writeCode(`${path}.cache`, script.createCachedData());
+    isWanted &&= writeCode(`${path}${suffix}`, script.createCachedData());
   };
   const keepAfter = ([delayMs, ...later]: readonly number[]) => {
     if (!isWanted || delayMs === undefined) return;
