@@ -93,8 +93,6 @@ export interface LoadOptions {
 /** The window starts small, as most files of tests are. It grows with the file to its usual size, and for long elements. */
 const FIRST_WINDOW_BYTES = 32 * 1024;
 const USUAL_WINDOW_BYTES = 1024 * 1024;
-/** The least size of a key with its value in a file, approximately. */
-const MIN_BYTES_PER_KEY = 8;
 
 const newWindow = (bytes: number): Uint8Array => withView(Buffer.allocUnsafeSlow(bytes));
 
@@ -167,7 +165,14 @@ export class RdbLoader {
     this.bytesTaken += count;
     this.bytesLeft -= count;
     this.missingBytes -= count;
-    if (this.missingBytes <= 0) this.readParts();
+    if (this.missingBytes > 0) return;
+    const { arena } = this.options.keyspace;
+    arena.isLoading = true;
+    try {
+      this.readParts();
+    } finally {
+      arena.isLoading = false;
+    }
   }
 
   /** Like `room` and `take`, for bytes that are in memory. @returns How many it took before the RDB ended. @internal */
@@ -328,7 +333,8 @@ export class RdbLoader {
       case Opcode.selectDatabase:
         return this.selectDatabase();
       case Opcode.resizeDatabase:
-        return this.makeRoom();
+        // Reserving the table would be one long pause, and for keys that may have expired.
+        return this.skipLengths(2);
       case Opcode.slotInfo:
         return this.skipLengths(3);
       case Opcode.slotImport:
@@ -370,14 +376,6 @@ export class RdbLoader {
     }
     database.wasUsed = true;
     this.database = database;
-  }
-
-  /** Reserves memory for the number of keys that the file announces, but not for more than its size allows. */
-  private makeRoom(): void {
-    const keys = this.reader.length();
-    this.skipLengths(1);
-    const most = this.bytesLeft === Infinity ? 0 : this.bytesLeft / MIN_BYTES_PER_KEY;
-    if (!this.reader.failed) this.database.keys.reserve(Math.min(keys, most));
   }
 
   private skipLengths(count: number): void {

@@ -98,6 +98,8 @@ export class Arena extends ArenaMemory {
   frozenDicts = 0;
   /** Whether a Dict that loses elements keeps its size. Set by DEBUG DICT-RESIZING 0. */
   keepsDictSizes = false;
+  /** Whether the elements that are being added come from an RDB file, and not from a client. @internal */
+  isLoading = false;
   /** Depends on all words that `readAhead` has read, so that the compiler cannot leave the reads out. */
   private wordsRead = 0;
   /** Blocks that `relocate` moved, and blocks that it could not move because they have several owners. */

@@ -69,6 +69,8 @@ const SPLIT_SLOTS = slotsIn(SPLIT_SEGMENT_BYTES);
 /** The directory may grow to this many entries, or to one for each `ELEMENTS_PER_ENTRY` elements if that is more. */
 const MIN_DIRECTORY_ENTRIES = 2 ** 12;
 const ELEMENTS_PER_ENTRY = 128;
+/** The same during a load. The first elements of a large table have similar hashes if it was saved with our `hash-seed`. */
+const MIN_LOADED_ENTRIES = 2 ** 18;
 /** The share of slots that `reserve` plans to fill. */
 const RESERVED_FILL = 0.75;
 
@@ -375,7 +377,8 @@ export class DictDirectory {
     while (words[first + 1] === NONE) first += 2;
     while (words[last + 1] === NONE) last -= 2;
     const depth = Math.clz32(words[first]! ^ words[last]!) + 1;
-    return 2 ** depth <= Math.max(MIN_DIRECTORY_ENTRIES, this.size / ELEMENTS_PER_ENTRY);
+    const minEntries = this.arena.isLoading ? MIN_LOADED_ENTRIES : MIN_DIRECTORY_ENTRIES;
+    return 2 ** depth <= Math.max(minEntries, this.size / ELEMENTS_PER_ENTRY);
   }
 
   /** Replaces a segment by two. False, with nothing done, when one of them has no room for its part. */
@@ -420,17 +423,28 @@ export class DictDirectory {
 
   /** Shrinks all segments that are nearly empty. Only needed for those from a time when `arena.keepsDictSizes` was set. */
   shrinkSparseSegments(): void {
-    for (let hash = 0; hash <= 0xffff_ffff; ) {
+    for (let hash = 0; hash <= 0xffff_ffff && this.root !== NONE; ) {
+      this.shrinkAround(hash);
+      const index = this.indexOf(hash);
+      hash = this.rangeAt(index) + 2 ** (32 - this.depthAt(index));
+    }
+  }
+
+  /**
+   * Shrinks the segment of a hash as far as possible. A merged segment may be empty, so that no removal would ever
+   * merge it again.
+   *
+   * @internal
+   */
+  protected shrinkAround(hash: number): void {
+    for (let previous = NONE; ; ) {
       const index = this.indexOf(hash);
       const segment = this.segmentAt(index);
-      if (segment === NONE) return;
       const words = this.arena.words[segment >>> 16]!;
       const base = (segment & 0xffff) << 2;
-      const isShrinkable = isSparse(words, base) && words[crowdWord(base)] === NONE;
-      if (isShrinkable) this.shrinkSegment(index, segment);
-      // If the segment was replaced, the same range is visited again: the new one may still be too large.
-      if (this.segmentAt(this.indexOf(hash)) !== segment) continue;
-      hash = this.rangeAt(index) + 2 ** (32 - this.depthAt(index));
+      if (segment === previous || !isSparse(words, base) || words[crowdWord(base)] !== NONE) return;
+      this.shrinkSegment(index, segment);
+      previous = segment;
     }
   }
 

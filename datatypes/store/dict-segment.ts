@@ -97,11 +97,32 @@ export function findSlot(words: Int32Array, base: number, hash: number, ref: Ref
   return -1;
 }
 
+/** A search that has passed this many words without success continues with `lastBelow`. */
+export const LONG_RUN_WORDS = 32;
+
+/**
+ * The word at which the last slot with a hash below `hash` begins. The search starts at `from`, which must
+ * not be before the home of `hash`, and is the result if no such slot follows.
+ *
+ * Elements that arrive in the order of their hashes form runs of hundreds of slots.
+ */
+export function lastBelow(words: Int32Array, from: number, stop: number, hash: number): number {
+  let at = from;
+  for (let step = 1 << (31 - Math.clz32(stop - from)); step >= 2; step >>>= 1) {
+    const next = at + step;
+    if (next < stop && words[next + 1] !== NONE && words[next]! >>> 0 < hash) at = next;
+  }
+  return at;
+}
+
 /** Adds an element, and moves those with larger hashes back. False, with nothing done, if there is no room. */
 export function place(words: Int32Array, base: number, hash: number, ref: Ref): boolean {
   const stop = end(words, base);
   let at = homeWord(words, base, hash);
-  while (at < stop && words[at + 1] !== NONE && words[at]! >>> 0 <= hash) at += 2;
+  const far = at + LONG_RUN_WORDS;
+  for (; at < stop && words[at + 1] !== NONE && words[at]! >>> 0 <= hash; at += 2) {
+    if (at === far) at = lastBelow(words, at, stop, hash);
+  }
   let gap = at;
   while (gap < stop && words[gap + 1] !== NONE) gap += 2;
   if (gap >= stop) return false;

@@ -44,6 +44,8 @@ import {
   homeIn,
   homeOf,
   isTooFull,
+  LONG_RUN_WORDS,
+  lastBelow,
   place,
   readElements,
   removeAll,
@@ -138,13 +140,15 @@ export class Dict extends DictDirectory {
     const stop = slotAt(base, slots);
     // `>>> 0` tells the compiler that these are 32-bit integers: else it compares them as doubles.
     const wanted = hash >>> 0;
-    for (let at = slotAt(base, homeOf(hash, depth, slots)); at < stop; at += 2) {
+    const home = slotAt(base, homeOf(hash, depth, slots));
+    for (let at = home; at < stop; at += 2) {
       const ref = words[at + 1]!;
       if (ref === NONE) break;
       const slotHash = words[at]! >>> 0;
-      if (slotHash < wanted) continue;
       if (slotHash > wanted) break;
-      if (this.hasKey(ref >>> 0, bytes, start, end)) return ref >>> 0;
+      if (slotHash < wanted) {
+        if (at - home === LONG_RUN_WORDS) at = lastBelow(words, at, stop, wanted);
+      } else if (this.hasKey(ref >>> 0, bytes, start, end)) return ref >>> 0;
     }
     return this.crowds === 0 ? NONE : (this.crowdOf(hash)?.findKey(bytes, start, end) ?? NONE);
   }
@@ -349,7 +353,7 @@ export class Dict extends DictDirectory {
     this.noteRemoval();
     removeAt(words, base, at);
     this.addToSize(-1);
-    if (shouldShrink(words, base)) this.shrink(index, segment);
+    if (shouldShrink(words, base)) this.shrink(hash);
     return true;
   }
 
@@ -368,17 +372,17 @@ export class Dict extends DictDirectory {
     const giveBack = (ref: Ref) => append(this.arena, segment, this.hashOf(ref), ref);
     while (!crowd.takeSegment(giveBack));
     this.dropCrowd(this.arena.words[segment >>> 16]!, (segment & 0xffff) << 2);
-    this.shrink(index, segment);
+    this.shrink(hash);
   }
 
   /** Gives back memory that the remaining elements do not need. That itself needs some: without any, it is put off. */
-  private shrink(index: number, segment: Ref): void {
+  private shrink(hash: number): void {
     if (this.size === 0) {
       this.clear();
       return;
     }
     try {
-      this.shrinkSegment(index, segment);
+      this.shrinkAround(hash);
     } catch (error) {
       if (!(error instanceof OutOfMemoryError)) throw error;
     }

@@ -28,14 +28,16 @@ import {
   type FailedAttempt,
   leftOutError,
 } from '../redis/dialect-commands.js';
-import type { Loading } from './loading.js';
+import { LOAD_STEP_BYTES, type Loading } from './loading.js';
 import { isUnsupported } from './replay-errors.js';
 
 /** The start of an RDB file: a name, then the version of the format. */
 const RDB_HEAD = /^((REDIS|VALKEY)[0-9]{3}|VCS)/;
 const RDB_HEAD_BYTES = 9;
-/** Number of commands between two updates of the progress. */
-const COMMANDS_PER_PROGRESS = 1024;
+/** Number of commands between two updates of the progress, and two readings of the clock. */
+const COMMANDS_PER_PROGRESS = 16;
+/** Limits a slice when the clock stands still. */
+const MAX_RDB_STEPS = 32;
 
 /** Work that is done in slices. It yields the minimum length of the pause before the next slice, in ms. */
 export type SlicedWork<T> = Generator<number, T>;
@@ -129,10 +131,10 @@ export class AofReplay {
     try {
       const source = new RdbFile(file, loading.verifiesChecksums);
       const loader = loading.makeLoader(rules, source);
-      while (!loader.isDone) {
-        source.feed(loader);
+      for (let steps = 1; !loader.isDone; steps++) {
+        source.feed(loader, LOAD_STEP_BYTES);
         loading.loadedBytes = bytesBefore + source.offset;
-        if (!loader.isDone) yield 0;
+        if (!loader.isDone && (loading.isSliceOver || steps % MAX_RDB_STEPS === 0)) yield 0;
       }
       loading.summarize(loader, source);
       return source.offset;
@@ -177,7 +179,7 @@ export class AofReplay {
 
   /** Returns what the reader has found in place of a further request. */
   private *runAll(call: ClientCall, reader: AofReader): SlicedWork<AofRead> {
-    const { loading, scripts } = this.parts;
+    const { loading } = this.parts;
     const { config, clock, keyspace } = this.context;
     const intervalBytes = config.values.loadingProcessEventsIntervalBytes;
     let pausedAtBytes = reader.offset;
@@ -186,21 +188,15 @@ export class AofReplay {
       const read = reader.next();
       if (read !== AofRead.request) return read;
       this.handle(call, reader.request);
-      while (this.context.busy !== null) {
-        yield 0;
-        scripts.resumeLoading();
-        if (this.context.busy !== null) continue;
-        this.finish(call);
-        this.runRest(call);
-      }
+      if (this.context.busy !== null || this.rest !== null) yield* this.runRest(call);
       if (this.transaction === null) this.validBytes = reader.offset;
       const delayMs = loading.delayMs(count - pausedAtCount);
       const isDue = reader.offset - pausedAtBytes >= intervalBytes || delayMs >= 1;
       if (!isDue && count % COMMANDS_PER_PROGRESS !== 0) continue;
       loading.loadedBytes = this.bytesBefore + reader.offset;
-      if (!isDue) continue;
+      if (!isDue && !loading.isSliceOver) continue;
       pausedAtBytes = reader.offset;
-      pausedAtCount = count;
+      if (isDue) pausedAtCount = count;
       yield delayMs;
       clock.refresh();
       keyspace.forgetHashes();
@@ -227,7 +223,6 @@ export class AofReplay {
     } else if (command === 'exec' && this.transaction !== null) {
       this.rest = this.transaction;
       this.transaction = null;
-      this.runRest(call);
     } else if (command === 'discard' && this.transaction !== null) {
       this.transaction = null;
     } else if (this.transaction !== null) {
@@ -238,13 +233,21 @@ export class AofReplay {
     }
   }
 
-  /** Runs the remaining requests of a transaction, until a slow script is suspended. */
-  private runRest(call: ClientCall): void {
-    while (this.context.busy === null) {
+  /** Finishes a slow script, and runs the requests of a transaction. No client can read the data in between. */
+  private *runRest(call: ClientCall): SlicedWork<void> {
+    const { loading, scripts } = this.parts;
+    for (let count = 1; ; count++) {
+      while (this.context.busy !== null) {
+        yield 0;
+        scripts.resumeLoading();
+        if (this.context.busy === null) this.finish(call);
+      }
       const request = this.rest?.shift()?.request;
-      if (request === undefined) return;
+      if (request === undefined) break;
+      if (count % COMMANDS_PER_PROGRESS === 0 && loading.isSliceOver) yield 0;
       this.run(call, request);
     }
+    this.rest = null;
   }
 
   private run(call: ClientCall, request: Request): void {

@@ -53,6 +53,10 @@ export interface LoadedData {
 const IGNORED_AUX_FIELDS = new Set(['redis-bits', 'lua']);
 /** Maximum number of empty keys that are logged. */
 const MAX_LOGGED_KEYS = 10;
+/** How long a load runs before other clients get their replies. */
+const LOAD_SLICE_MS = 2;
+/** How much of an RDB file is loaded between two readings of the clock. */
+export const LOAD_STEP_BYTES = 32 * 1024;
 
 export interface LoadingParts {
   readonly clients: { readonly executing: Client | null };
@@ -99,6 +103,8 @@ export class Loading {
   private isStarting = false;
   /** The latest loader of the load in progress. */
   private loader: RdbLoader | null = null;
+  /** On the scale of `Clock.elapsedMs`. */
+  private sliceEndMs = 0;
 
   constructor(context: ServerContext, parts: LoadingParts) {
     this.context = context;
@@ -156,13 +162,16 @@ export class Loading {
       let owedMs = 0;
       while (!loader.isDone) {
         const keys = loader.keysLoaded;
-        source.feed(loader, Math.max(1024, untilBytes - loader.bytesTaken));
+        source.feed(
+          loader,
+          Math.min(LOAD_STEP_BYTES, Math.max(1024, untilBytes - loader.bytesTaken)),
+        );
         this.loadedBytes = source.offset;
         owedMs += this.delayMs(loader.keysLoaded - keys);
-        if (loader.bytesTaken < untilBytes) continue;
+        if (loader.bytesTaken < untilBytes && (loader.isDone || !this.isSliceOver)) continue;
         untilBytes = loader.bytesTaken + interval;
         await this.pause(generation, owedMs);
-        owedMs = 0;
+        if (owedMs >= 1) owedMs = 0;
         clock.refresh();
       }
       this.summarize(loader, source);
@@ -178,6 +187,17 @@ export class Loading {
   async pause(generation: number, ms: number): Promise<void> {
     await (ms >= 1 ? sleep(this.context.clock, ms) : loopIterations(1));
     if (generation !== this.generation) throw new LoadFailure(false);
+    this.beginSlice();
+  }
+
+  /** @internal */
+  beginSlice(): void {
+    this.sliceEndMs = this.context.clock.elapsedMs() + LOAD_SLICE_MS;
+  }
+
+  /** Whether the load should let the event loop run. @internal */
+  get isSliceOver(): boolean {
+    return !this.blocksEventLoop && this.context.clock.elapsedMs() >= this.sliceEndMs;
   }
 
   /** Cancels a sliced load: it throws before its next slice, and changes nothing more. */
@@ -219,6 +239,7 @@ export class Loading {
   begin(totalBytes: number, mode: LoadMode = 'blocking'): number {
     const { clock, dataset } = this.context;
     dataset.beginLoad(mode);
+    this.beginSlice();
     this.startedBy = this.parts.clients.executing;
     this.hasEmptied = false;
     this.isOfRedis = false;

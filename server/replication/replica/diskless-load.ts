@@ -2,6 +2,8 @@
  * `repl-diskless-load`: parses the primary's RDB straight from the socket. It replaces the dataset as it arrives, or
  * with `swapdb` goes into temporary databases that are swapped in at the end. Valkey: replicaLoadPrimaryRDBFromSocket.
  */
+
+import { NO_PAUSE } from '../../../datatypes/clock.js';
 import { Database } from '../../../datatypes/keyspace/database.js';
 import { RdbFailure, type RdbLoader } from '../../../persistence/rdb-load.js';
 import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
@@ -69,13 +71,18 @@ export class DisklessLoad implements RdbReceiver {
     return null;
   }
 
-  /** `key-load-delay`: waits for the keys that were loaded since the last time. */
+  /**
+   * Stops reading at the end of a slice, because Node reads up to 2 MiB from a socket in one iteration. With
+   * `key-load-delay`, waits for the keys that were loaded since the last time.
+   */
   private delayIfWanted(): void {
     const { keysLoaded } = this.loader;
     const ms = this.loading.delayMs(keysLoaded - this.keysWaitedFor);
-    if (ms < 1) return;
-    this.keysWaitedFor = keysLoaded;
-    this.options.delay(ms);
+    // A test's clock would not end the delay by itself.
+    if (ms < 1 && (this.context.clock.isMovedByHand || !this.loading.isSliceOver)) return;
+    if (ms >= 1) this.keysWaitedFor = keysLoaded;
+    this.loading.beginSlice();
+    this.options.delay(ms >= 1 ? ms : NO_PAUSE);
   }
 
   /** Loads `bytes[0, end)`; the rest belongs to the stream. */
