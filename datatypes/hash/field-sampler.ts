@@ -2,8 +2,11 @@
  * Chooses random fields of a large hash for one command, and skips those that have expired.
  *
  * It draws from the whole table while that succeeds often enough. Otherwise it lists the live fields once, so that no
- * command costs much more than one pass through the table, however many fields it returns.
+ * command costs much more than one pass through the table, however many fields it returns. A short list is
+ * kept for the next commands.
  */
+
+import type { Keyspace } from '../keyspace/keyspace.js';
 import type { Random } from '../random.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { ElementBatch } from '../store/dict-segment.js';
@@ -13,8 +16,19 @@ import { NEVER } from '../store/entry.js';
 /** The fields are listed after one failed draw for every so many of them, plus `MIN_MISSES`. */
 const FIELDS_PER_MISS = 32;
 const MIN_MISSES = 32;
+/** With more live fields than this, drawing finds one soon enough. */
+const MAX_KEPT_FIELDS = 1024;
+
+/** The latest short list of a keyspace. Some of its fields may have expired or been removed since. */
+class KeptList {
+  /** The `listId` of its table. */
+  id = 0;
+  madeAtMs = 0;
+  fields: { readonly ref: Ref; readonly hash: number }[] = [];
+}
 
 export class FieldSampler {
+  private readonly keyspace: Keyspace;
   private readonly table: FieldTable;
   private readonly random: Random;
   private readonly nowMs: number;
@@ -22,11 +36,13 @@ export class FieldSampler {
   private live: Uint32Array | null = null;
 
   /** @param nowMs - Fields with an earlier expire time have expired. */
-  constructor(table: FieldTable, random: Random, nowMs: number) {
+  constructor(keyspace: Keyspace, table: FieldTable, nowMs: number) {
+    this.keyspace = keyspace;
     this.table = table;
-    this.random = random;
+    this.random = keyspace.random;
     this.nowMs = nowMs;
     this.missesLeft = MIN_MISSES + Math.floor(table.size / FIELDS_PER_MISS);
+    if (this.keptList !== null) this.missesLeft = MIN_MISSES;
   }
 
   /** Returns a random field, or NONE if all have expired. */
@@ -66,7 +82,31 @@ export class FieldSampler {
     return live.subarray(0, count);
   }
 
+  private get keptList(): KeptList | null {
+    const { listId } = this.table;
+    const kept = listId === 0 ? null : this.keyspace.singleton(KeptList);
+    return kept?.id === listId && kept.madeAtMs <= this.nowMs ? kept : null;
+  }
+
   private listLive(): Uint32Array {
+    const { keptList, table } = this;
+    if (keptList !== null) {
+      const left = keptList.fields.filter(
+        ({ hash, ref }) => table.fields.has(hash, ref) && this.isLive(ref),
+      );
+      return Uint32Array.from(left, ({ ref }) => ref);
+    }
+    const live = this.scanLive();
+    if (live.length <= MAX_KEPT_FIELDS) {
+      const kept = this.keyspace.singleton(KeptList);
+      kept.fields = Array.from(live, (ref) => ({ ref, hash: table.fields.hashOf(ref) }));
+      kept.madeAtMs = this.nowMs;
+      table.listId = ++kept.id;
+    }
+    return live;
+  }
+
+  private scanLive(): Uint32Array {
     const live = new Uint32Array(this.table.size);
     const batch = new ElementBatch();
     let count = 0;

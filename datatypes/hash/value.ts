@@ -404,7 +404,7 @@ export class HashValue {
     const { random } = this.keyspace;
     if (size === 0) return null;
     if (table === null) return () => this.visitPacked(listpack.seek(random.int(size) * 2), visit);
-    const sampler = new FieldSampler(table, random, this.nowMs);
+    const sampler = new FieldSampler(this.keyspace, table, this.nowMs);
     if (table.expiries.earliestMs < this.nowMs && sampler.one() === NONE) return null;
     return () => this.visitField(table, sampler.one(), visit);
   }
@@ -412,7 +412,7 @@ export class HashValue {
   /** Returns up to `count` different random fields, which must be much fewer than the table has. */
   drawFew(table: FieldTable, count: number): Ref[] | Uint32Array {
     this.keyspace.heap.reserve(count * HeapBytes.setEntry);
-    return new FieldSampler(table, this.keyspace.random, this.nowMs).different(count);
+    return new FieldSampler(this.keyspace, table, this.nowMs).different(count);
   }
 
   visitField(table: FieldTable, ref: Ref, visit: PairVisitor): void {

@@ -35,6 +35,8 @@ const ACCEPTED_WASTE_BYTES = 32;
 /** Where the bytes of an external value begin in its block. */
 const EXTERNAL_VALUE_BYTE = 4;
 const TWO_32 = 2 ** 32;
+/** The last word of the head: see `listId`. */
+const LIST_ID_WORD = 1 + DICT_STATE_WORDS + EXPIRIES_STATE_WORDS;
 
 /** ms since 1970, or NEVER. A BigInt where a number would not be exact. */
 export type FieldExpireTime = number | bigint;
@@ -49,7 +51,7 @@ export class FieldTable extends Collection {
 
   constructor(memory: CollectionMemory) {
     const { arena } = memory;
-    super(arena, DICT_STATE_WORDS + EXPIRIES_STATE_WORDS);
+    super(arena, LIST_ID_WORD);
     this.memory = memory;
     this.fields = new Dict(arena, FIELD_LAYOUT, memory.hash);
     this.expiries = new FieldExpiries(arena, {
@@ -75,6 +77,20 @@ export class FieldTable extends Collection {
 
   override get hasVolatileFields(): boolean {
     return this.expiries.size > 0;
+  }
+
+  /**
+   * Identifies the list of live fields that `FieldSampler` has made. It becomes 0 when a field is added, changed or moved.
+   *
+   * @internal
+   */
+  get listId(): number {
+    return this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + LIST_ID_WORD]!;
+  }
+
+  /** @internal */
+  set listId(id: number) {
+    this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + LIST_ID_WORD] = id;
   }
 
   /** Returns the block of the field `bytes[start, end)`, whose hash is `hash`, or NONE. It may have expired. */
@@ -148,6 +164,7 @@ export class FieldTable extends Collection {
     valueEnd: number,
     expireTime: FieldExpireTime,
   ): Ref {
+    this.listId = 0;
     const ref = this.newField(bytes, start, end, value, valueStart, valueEnd, expireTime);
     try {
       this.fields.insert(hash, ref);
@@ -169,6 +186,7 @@ export class FieldTable extends Collection {
     end: number,
     expireTime: FieldExpireTime,
   ): void {
+    this.listId = 0;
     this.fields.unshare(hash, ref);
     if (this.overwrite(ref, value, start, end, expireTime)) return;
     const name = this.arena.bytes[ref >>> 16]!;
@@ -187,6 +205,7 @@ export class FieldTable extends Collection {
 
   /** Changes or, by NEVER, removes a field's expire time. The field may get a new block. */
   setExpireTime(hash: number, ref: Ref, expireTime: FieldExpireTime): void {
+    this.listId = 0;
     this.fields.unshare(hash, ref);
     const hasExpiry = (this.kind(ref) & EXPIRES) !== 0;
     if (hasExpiry && expireTime !== NEVER && this.arena.references(ref) === 1) {
@@ -248,6 +267,7 @@ export class FieldTable extends Collection {
     const { arena, expiries, fields } = this;
     const next = arena.relocate(ref);
     if (next !== ref) {
+      this.listId = 0;
       fields.replace(hash, ref, next);
       if ((this.kind(next) & EXPIRES) !== 0) expiries.replace(this.placeOf(next), next);
       arena.release(ref);
