@@ -46,7 +46,8 @@ export class SnapshotRun {
   private lastCommands = -1;
   private lastCommandMs = 0;
   private lastGapMs = 0;
-  private lastServedMs: number;
+  /** The request that starts the snapshot earns the first slice no time. */
+  private lastServedMs = Number.POSITIVE_INFINITY;
   private readonly isSliceOver: () => boolean;
   /** When the running slice is to end; between slices, when the last one has. */
   private untilMs: number;
@@ -57,7 +58,6 @@ export class SnapshotRun {
     this.snapshot = parts.snapshot;
     this.startMs = parts.clock.elapsedMs();
     this.untilMs = this.startMs;
-    this.lastServedMs = parts.servedMs();
     this.isSliceOver = () =>
       ++this.steps >= SLICE_STEPS || this.parts.clock.elapsedMs() >= this.untilMs;
     this.scheduleSlice(0);
