@@ -215,6 +215,16 @@ t.test('the cache keeps the most recently used chunks, up to a size', async (t) 
   t.not(codeOf('return 1'), first);
 });
 
+t.test('generated scripts leave a bounded amount of code and tokens', async (t) => {
+  const chunks = new CompiledChunks(2 ** 30);
+  for (let i = 0; i < 600; i++) {
+    const numbers = Array.from({ length: 8 }, (_, k) => 8 * i + k);
+    chunks.codeOf(`return ${numbers}`, 'c');
+  }
+  t.equal(chunks.codes.size, 500);
+  t.ok(chunks.compiler.vocabulary.tokens.size < 4000);
+});
+
 /** The result of a script. */
 function resultOf(engine: LuaEngine, source: string): unknown {
   engine.start(engine.compile(source, 'user_script'), []);

@@ -24,6 +24,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   });
   const caches = () => readdirSync(folder).filter((name) => name.includes('.cache'));
   const main = join(folder, 'main.js');
+  let whileServing = async (_wire) => {};
   const start = async (...nodeFlags: string[]) => {
     const port = await freePort();
     const server = spawn(process.execPath, [
@@ -43,6 +44,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     // The program keeps the code before it answers.
     const wire = await connect(port);
     t.match(`${await wire.send(['PING'])}`, /PONG/);
+    await whileServing(wire);
     wire.close();
     server.kill('SIGKILL');
     await once(server, 'exit');
@@ -72,6 +74,11 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     t.ok(readFileSync(join(folder, name)).length > 100_000, 'it is replaced');
   }
   t.strictSame(caches(), [name]);
+  whileServing = async (wire) => {
+    await wire.send(['EVAL', 'return 1', '0']);
+    await until(() => caches().some((one) => /^lua-\w+\.cjs\.late\.cache$/.test(one)));
+  };
+  await t.resolves(start(), 'a chunk that loads later gets a cache too');
 });
 
 /** Starts a copy of the program, whose files the test may change. */

@@ -1,0 +1,42 @@
+import t from 'tap';
+import { NameMap } from '../../protocol/bytes/name-map.js';
+import { cacheKeyOf, TextMap, TextSet } from '../../protocol/bytes/text-map.js';
+import { Table } from '../../scripting/machine/table.js';
+import { oneOf, seeded } from '../helpers/seeded.js';
+
+const long = (end: string | number): string => `${end}`.padStart(16_384);
+const LONG = Array.from({ length: 20 }, (_, i) => long(i));
+
+t.test('TextMap and TextSet agree with a Map, also in their order', async (t) => {
+  const random = seeded(t);
+  const keys = [...LONG, long('\u0131'), long('\ud800'), long('\ud801'), `${long(1)}x`, 'a', ''];
+  const [map, set, model] = [new TextMap(), new TextSet(), new Map()];
+  const numbered = (texts: Iterable<string>) => [...texts].map((text) => keys.indexOf(text));
+  const [seen, expected] = [[], []];
+  for (let i = 0; i < 500; i++) {
+    const key = oneOf(random, keys);
+    seen.push([map.get(key), set.has(key), set.size]);
+    expected.push([model.get(key), model.has(key), model.size]);
+    if (i === 250) for (const one of [map, set, model]) one.clear();
+    else if (random.int(3) === 0) for (const one of [map, set, model]) one.delete(key);
+    else {
+      for (const one of [map, model]) one.set(key, i);
+      set.add(key);
+    }
+  }
+  t.equal(JSON.stringify(seen), JSON.stringify(expected));
+  for (const texts of [map.keys(), set, new TextMap(map).keys()]) {
+    t.strictSame(numbered(texts), numbered(model.keys()));
+  }
+});
+
+t.test('V8 gets few long keys of one length', async (t) => {
+  const [names, table] = [new NameMap(), new Table()];
+  for (const [i, key] of LONG.entries()) for (const one of [names, table]) one.set(key, i);
+  for (const map of [names.entries, table.index]) {
+    const texts = [...Map.prototype.keys.call(map)].filter((key) => typeof key === 'string');
+    t.equal(texts.length, 8);
+  }
+  t.ok(LONG.every((key, i) => names.get(key) === i && table.get(key) === i));
+  t.equal(new Set(LONG.map((key) => cacheKeyOf(key).slice(0, 100))).size, LONG.length);
+});
