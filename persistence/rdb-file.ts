@@ -53,10 +53,10 @@ export class RdbFile {
     this.frame = codec[1]((bytes) => this.readExactly(bytes), verifies);
   }
 
-  /** Gives the loader up to `maxBytes` more of the RDB. @throws {RdbFailure} */
+  /** Gives the loader up to `maxBytes` more of the RDB, or none while it makes room for keys. @throws {RdbFailure} */
   feed(loader: RdbLoader, maxBytes = Infinity): void {
     try {
-      this.feedOnce(loader, maxBytes);
+      if (!loader.reserveSome()) this.feedOnce(loader, maxBytes);
     } catch (error) {
       if (error instanceof RdbFailure) error.offset = loader.partOffset;
       throw error;

@@ -25,6 +25,7 @@ import { RDB_MODULE_1 } from './rdb/modules.js';
 import { CHECKSUM_SINCE, HEAD_BYTES, MAGIC, OLD_MAGIC, Opcode } from './rdb/opcodes.js';
 import { RdbReader } from './rdb/reader.js';
 import type { Reading } from './rdb/reading.js';
+import { Reservation } from './rdb/reservation.js';
 import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
 import { readerFor } from './values/formats.js';
@@ -93,6 +94,8 @@ export interface LoadOptions {
 /** The window starts small, as most files of tests are. It grows with the file to its usual size, and for long elements. */
 const FIRST_WINDOW_BYTES = 32 * 1024;
 const USUAL_WINDOW_BYTES = 1024 * 1024;
+/** The least size of a key with its value in a file, approximately. */
+const MIN_BYTES_PER_KEY = 8;
 
 const newWindow = (bytes: number): Uint8Array => withView(Buffer.allocUnsafeSlow(bytes));
 
@@ -134,6 +137,7 @@ export class RdbLoader {
   /** The number of bytes that must arrive before reading can continue. */
   private missingBytes = 0;
   private isAbandoned = false;
+  private reservation: Reservation | null = null;
 
   /** Expire time and access data for the next key. */
   private expireAtMs = NO_EXPIRY;
@@ -184,8 +188,14 @@ export class RdbLoader {
       room.set(part);
       at += part.length;
       this.take(part.length);
+      this.reserveSome();
     }
     return at;
+  }
+
+  /** Takes a step that makes room for the keys to come. Returns false if none is needed. @internal */
+  reserveSome(): boolean {
+    return !this.isDone && this.reservation?.step() === true;
   }
 
   /** Ends the input. @throws {RdbFailure} When the file is incomplete. */
@@ -333,8 +343,7 @@ export class RdbLoader {
       case Opcode.selectDatabase:
         return this.selectDatabase();
       case Opcode.resizeDatabase:
-        // Reserving the table would be one long pause, and for keys that may have expired.
-        return this.skipLengths(2);
+        return this.makeRoom();
       case Opcode.slotInfo:
         return this.skipLengths(3);
       case Opcode.slotImport:
@@ -376,6 +385,16 @@ export class RdbLoader {
     }
     database.wasUsed = true;
     this.database = database;
+  }
+
+  /** Plans memory for the number of keys that the file announces, but not for more than its size allows. */
+  private makeRoom(): void {
+    const keys = this.reader.length();
+    this.skipLengths(1);
+    const most = this.bytesLeft === Infinity ? 0 : this.bytesLeft / MIN_BYTES_PER_KEY;
+    if (this.reader.failed) return;
+    this.reservation?.end();
+    this.reservation = new Reservation(this.database, Math.min(keys, most));
   }
 
   private skipLengths(count: number): void {
@@ -427,6 +446,7 @@ export class RdbLoader {
       if (reader.failed) return;
       this.verifyChecksum(end, at);
     }
+    this.reservation?.end();
     this.isDone = true;
   }
 
@@ -526,6 +546,7 @@ export class RdbLoader {
       }
       this.add(key, keyStart, keyEnd, ref);
     }
+    if (this.reservation !== null) this.reservation.keysRead++;
     this.expireAtMs = NO_EXPIRY;
     this.idleSeconds = -1;
     this.frequency = -1;

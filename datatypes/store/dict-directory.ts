@@ -77,6 +77,12 @@ const RESERVED_FILL = 0.75;
 /** The next size of a small segment. To double it would leave most of it empty, in each of millions of small tables. */
 const grownBytes = (bytes: number) => Math.min(blockBytesFor(bytes * 1.25), SPLIT_SEGMENT_BYTES);
 
+function depthFor(count: number): number {
+  let depth = 0;
+  while (count > SPLIT_SLOTS * RESERVED_FILL * 2 ** depth) depth++;
+  return depth;
+}
+
 /** The depth of an entry's segment. */
 export const depthOfEntry = (entries: Int32Array, entry: number) =>
   entries[entry + 1]! & DEPTH_BITS;
@@ -228,8 +234,7 @@ export class DictDirectory {
    */
   reserve(count: number): void {
     if (this.root !== NONE) return;
-    let depth = 0;
-    while (count > SPLIT_SLOTS * RESERVED_FILL * 2 ** depth) depth++;
+    const depth = depthFor(count);
     if (depth === 0) {
       let bytes = MIN_SEGMENT_BYTES;
       while (count > slotsIn(bytes) * RESERVED_FILL) bytes = grownBytes(bytes);
@@ -246,6 +251,21 @@ export class DictDirectory {
       throw error;
     }
     this.countSegments(2 ** depth - 1);
+  }
+
+  /** As `reserve`, for a table that has elements and is not frozen. Each step enlarges or splits a segment. @internal */
+  *growFor(count: number): Generator<void> {
+    const depth = depthFor(count);
+    for (let hash = 0; hash <= 0xffff_ffff && this.size > 0 && this.crowds === 0; ) {
+      const index = this.indexOf(hash);
+      const segment = this.segmentAt(index);
+      const words = this.arena.words[segment >>> 16]!;
+      const base = (segment & 0xffff) << 2;
+      if (depthOf(words, base) >= depth) hash += 2 ** (32 - depth);
+      else if (slotsOf(words, base) < SPLIT_SLOTS) this.growSegment(index, segment);
+      else if (!this.split(index, segment, words, base)) return;
+      yield;
+    }
   }
 
   /** A cursor at a random place: what a scan finds from there on is a random sample. */
@@ -367,7 +387,7 @@ export class DictDirectory {
       this.rebuild(index, depthOf(words, base), grownBytes(bytesFor(slots)), [segment]);
       return true;
     }
-    return this.canSplit(words, base) && this.split(segment, words, base);
+    return this.canSplit(words, base) && this.split(index, segment, words, base);
   }
 
   /** Whether splits separate the elements of a full segment before the directory becomes far too large. */
@@ -382,7 +402,7 @@ export class DictDirectory {
   }
 
   /** Replaces a segment by two. False, with nothing done, when one of them has no room for its part. */
-  private split(segment: Ref, words: Int32Array, base: number): boolean {
+  private split(index: number, segment: Ref, words: Int32Array, base: number): boolean {
     const depth = depthOf(words, base);
     const unused: Ref[] = [];
     try {
@@ -390,10 +410,9 @@ export class DictDirectory {
       unused.push(low);
       const high = this.newSegment(SPLIT_SEGMENT_BYTES, depth + 1);
       unused.push(high);
-      const anyHash = this.distribute(words, base, low, high);
-      if (anyHash < 0) return false;
+      if (!this.distribute(words, base, low, high)) return false;
+      const prefix = index >>> (this.depth - depth);
       if (depth === this.depth) this.resizeDirectory(depth + 1);
-      const prefix = depth === 0 ? 0 : anyHash >>> (32 - depth);
       this.setEntries(prefix * 2, depth + 1, low);
       this.setEntries(prefix * 2 + 1, depth + 1, high);
       this.countSegments(1);
@@ -405,20 +424,18 @@ export class DictDirectory {
     }
   }
 
-  /** Copies a segment's elements into two new ones. Returns the hash of any element, or -1 when there was no room. */
-  private distribute(words: Int32Array, base: number, low: Ref, high: Ref): number {
+  /** Copies a segment's elements into two new ones. Returns false when there was no room. */
+  private distribute(words: Int32Array, base: number, low: Ref, high: Ref): boolean {
     const bit = 0x8000_0000 >>> depthOf(words, base);
     const stop = endOf(words, base);
-    let anyHash = 0;
     for (let at = slotAt(base, 0); at < stop; at += 2) {
       const ref = words[at + 1]!;
       if (ref === NONE) continue;
       const hash = words[at]! >>> 0;
-      anyHash = hash;
       const half = (hash & bit) === 0 ? low : high;
-      if (!place(this.arena.words[half >>> 16]!, (half & 0xffff) << 2, hash, ref)) return -1;
+      if (!place(this.arena.words[half >>> 16]!, (half & 0xffff) << 2, hash, ref)) return false;
     }
-    return anyHash;
+    return true;
   }
 
   /** Shrinks all segments that are nearly empty. Only needed for those from a time when `arena.keepsDictSizes` was set. */

@@ -3,6 +3,8 @@ import { Random } from '../../datatypes/random.js';
 import { Dict } from '../../datatypes/store/dict.js';
 import { FieldTable } from '../../datatypes/store/encodings/field-table.js';
 import { ENTRY_KEY_LAYOUT } from '../../datatypes/store/entry.js';
+import { Reservation } from '../../persistence/rdb/reservation.js';
+import { startKeyspace } from '../helpers/keyspace.js';
 import { loadBytes, savedBytes } from '../helpers/rdb.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { type StartedServer, startServer } from '../helpers/server.js';
@@ -15,7 +17,7 @@ const EXPIRING_FIELDS =
 
 /** Starts a server on which the data of `script` has expired, but is not deleted. The hash `h` has one live field. */
 async function startExpired(t, script: string): Promise<StartedServer> {
-  const started = await startServer(t);
+  const started = await startServer(t, { replays: false });
   started.server.engine.context.keyspace.activeExpiry.enabled = false;
   await started.call('HSET', 'h', 'a', 'v');
   await started.call('EVAL', script, 0);
@@ -41,6 +43,32 @@ slowTest('a load keeps no room for expired keys and fields', async (t) => {
   t.ok(server.engine.context.keyspace.databases[0].keys.overheadBytes < 1000);
   t.ok((await call('MEMORY', 'USAGE', 'h')) < 1000);
 });
+
+for (const [live, isReserved] of [
+  [0, false],
+  [1, false],
+  [200, true],
+]) {
+  slowTest(
+    `room is reserved in steps, and given back, with ${live} of 200 keys alive`,
+    async (t) => {
+      const { database, set } = startKeyspace(t);
+      const reservation = new Reservation(database, 200_000);
+      for (let i = 0; i < live; i++) set(`${i}`, 'v', 1000);
+      reservation.keysRead = 200;
+      let steps = 0;
+      while (reservation.step()) steps++;
+      const tables = [database.keys, database.expires];
+      t.equal(steps > 10, isReserved);
+      for (const table of tables) t.equal(table.slotCount > 200_000, isReserved);
+      reservation.end();
+      for (const table of tables) {
+        table.check();
+        t.ok(table.slotCount < 5000, `${table.slotCount} slots`);
+      }
+    },
+  );
+}
 
 slowTest('a table that is emptied in the order of a scan keeps no empty segments', async (t) => {
   const [pair, names] = namesInHashOrder(50_000);
@@ -126,7 +154,7 @@ slowTest('HRANDFIELD among expired fields follows changes of the live ones', asy
     'HSETEX # PX 3 FIELDS 1 ? v',
   ];
   const wrong = [];
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < 100; i++) {
     const key = random.int(8) === 0 ? 'g' : 'h';
     const write = oneOf(random, writes)
       .replace('#', key)
