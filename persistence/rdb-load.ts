@@ -9,6 +9,7 @@
 import type { Database } from '../datatypes/keyspace/database.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
+import { Dict } from '../datatypes/store/dict.js';
 import { NEVER } from '../datatypes/store/entry.js';
 import { copied, NO_BYTES, withView } from '../protocol/bytes/byte-views.js';
 import { toLatin1 } from '../protocol/bytes/bytes.js';
@@ -568,6 +569,8 @@ export class RdbLoader {
     const { keyspace, replaces } = this.options;
     const { database } = this;
     const hash = keyspace.hash.hash(key, start, end);
+    if (database.keys instanceof Dict) database.keys.readAhead(hash);
+    if (keyspace.entries.hasExpiry(ref)) database.expires.readAhead(hash);
     const previous = database.keys.find(hash, key, start, end);
     if (previous !== NONE) {
       if (!replaces) {

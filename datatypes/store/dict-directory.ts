@@ -126,6 +126,17 @@ export class DictDirectory {
     slots.add(arena.words[segment >>> 16]!, home, slotAt(base, slotCount));
   }
 
+  /** Reads the two places of a large table that inserting this hash needs, so that their cache misses overlap. @internal */
+  readAhead(hash: number): void {
+    if (this.depth === 0) return;
+    const { arena, entries } = this;
+    const entry = this.entryFor(hash);
+    const segment = entries[entry]!;
+    const homeWord = slotAt(0, homeOf(hash, depthOfEntry(entries, entry), SPLIT_SLOTS));
+    arena.readAhead(segment);
+    arena.readAhead(segment + (homeWord >>> 2));
+  }
+
   /** Elements. */
   get size(): number {
     return this.state[this.at + SIZE]!;
@@ -410,7 +421,7 @@ export class DictDirectory {
       unused.push(low);
       const high = this.newSegment(SPLIT_SEGMENT_BYTES, depth + 1);
       unused.push(high);
-      if (!this.distribute(words, base, low, high)) return false;
+      if (countOf(words, base) > 0 && !this.distribute(words, base, low, high)) return false;
       const prefix = index >>> (this.depth - depth);
       if (depth === this.depth) this.resizeDirectory(depth + 1);
       this.setEntries(prefix * 2, depth + 1, low);

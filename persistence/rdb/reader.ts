@@ -42,8 +42,8 @@ const MAX_TIMESTAMP_MS = 2 ** 52;
 const LONG_STRING_BYTES = 256 * 1024;
 /** The arena has no larger blocks. */
 const MAX_STRING_BYTES = 2 ** 32;
-/** How much of the input that has not arrived counts for `plausible`. Reserving is one pause, for about 4 MiB at most. */
-const MAX_TRUSTED_BYTES = 512 * 1024;
+/** How much of the input that has not arrived counts for `plausible`. A damaged count reserves about 32 MiB at most. */
+const MAX_TRUSTED_BYTES = 4 * 1024 * 1024;
 
 /** The header of a long string. */
 export interface LongString {

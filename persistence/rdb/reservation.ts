@@ -1,5 +1,5 @@
 /**
- * Grows the tables of a database ahead of the keys that an RDB file announces, which makes loading a tenth faster.
+ * Grows the tables of a database ahead of the keys that an RDB file announces, so that they need not move later.
  *
  * The keys that have been read so far are the sample: a table gets no room for the share of them that has expired.
  */

@@ -28,7 +28,7 @@ import {
   type FailedAttempt,
   leftOutError,
 } from '../redis/dialect-commands.js';
-import { LOAD_STEP_BYTES, type Loading } from './loading.js';
+import type { Loading } from './loading.js';
 import { isUnsupported } from './replay-errors.js';
 
 /** The start of an RDB file: a name, then the version of the format. */
@@ -132,7 +132,7 @@ export class AofReplay {
       const source = new RdbFile(file, loading.verifiesChecksums);
       const loader = loading.makeLoader(rules, source);
       for (let steps = 1; !loader.isDone; steps++) {
-        source.feed(loader, LOAD_STEP_BYTES);
+        source.feed(loader, loading.stepBytes);
         loading.loadedBytes = bytesBefore + source.offset;
         if (!loader.isDone && (loading.isSliceOver || steps % MAX_RDB_STEPS === 0)) yield 0;
       }

@@ -56,10 +56,12 @@ const MAX_LOGGED_KEYS = 10;
 /** How long a load runs before other clients get their replies. */
 const LOAD_SLICE_MS = 2;
 /** How much of an RDB file is loaded between two readings of the clock. */
-export const LOAD_STEP_BYTES = 32 * 1024;
+const LOAD_STEP_BYTES = 32 * 1024;
+/** Both are this many times larger while no client is connected, because short slices slow a load down. */
+const UNWATCHED_FACTOR = 8;
 
 export interface LoadingParts {
-  readonly clients: { readonly executing: Client | null };
+  readonly clients: { readonly executing: Client | null; readonly size: number };
   readonly expiryPolicy: Pick<ExpiryPolicy, 'hold'>;
   /** Constructed later; do not use in the constructor. */
   readonly modules: { reportKeyChanges(): void };
@@ -164,7 +166,7 @@ export class Loading {
         const keys = loader.keysLoaded;
         source.feed(
           loader,
-          Math.min(LOAD_STEP_BYTES, Math.max(1024, untilBytes - loader.bytesTaken)),
+          Math.min(this.stepBytes, Math.max(1024, untilBytes - loader.bytesTaken)),
         );
         this.loadedBytes = source.offset;
         owedMs += this.delayMs(loader.keysLoaded - keys);
@@ -192,7 +194,16 @@ export class Loading {
 
   /** @internal */
   beginSlice(): void {
-    this.sliceEndMs = this.context.clock.elapsedMs() + LOAD_SLICE_MS;
+    this.sliceEndMs = this.context.clock.elapsedMs() + LOAD_SLICE_MS * this.sliceFactor;
+  }
+
+  /** @internal */
+  get stepBytes(): number {
+    return LOAD_STEP_BYTES * this.sliceFactor;
+  }
+
+  private get sliceFactor(): number {
+    return this.parts.clients.size === 0 ? UNWATCHED_FACTOR : 1;
   }
 
   /** Whether the load should let the event loop run. @internal */
