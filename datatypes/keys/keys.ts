@@ -149,12 +149,10 @@ export const randomkey = command(
 
 /** After so many attempts RANDOMKEY may return an expired key: where these are kept, there may be no other. */
 const MAX_RANDOM_TRIES = 100;
-/** After so many, it searches for a live key, and leaves the other expired ones to active expiry. */
-const MAX_EXPIRED_TRIES = 200;
 
 function randomEntry({ db, effects }: Call): Ref {
   const { keyspace, keys, expires } = db;
-  for (let tries = 1; tries <= MAX_EXPIRED_TRIES; tries++) {
+  for (let tries = 1; ; tries++) {
     const ref = keys.random(keyspace.random);
     if (ref !== NONE && db.keyspace.isHidden(ref)) {
       if (tries < MAX_RANDOM_TRIES) continue;
@@ -166,19 +164,17 @@ function randomEntry({ db, effects }: Call): Ref {
       db.expire(db.hashOf(ref), ref);
     } else if (tries >= MAX_RANDOM_TRIES && keys.size === expires.size) return ref;
   }
-  return firstVisible(db);
 }
 
-/** The first live key after a random position, for when most keys are hidden or have expired. */
+/** A key that clients may see, where most are hidden. */
 function firstVisible(db: Database): Ref {
   let found: Ref = NONE;
-  const look = (ref: Ref): void => {
-    if (found === NONE && !db.isExpired(ref)) found = ref;
-  };
-  for (let cursor of [db.keys.randomCursor(db.keyspace.random), 0]) {
-    do cursor = scanKeys(db, cursor, MAX_RANDOM_TRIES, look);
-    while (found === NONE && cursor !== 0);
-  }
+  let cursor = 0;
+  do {
+    cursor = scanKeys(db, cursor, 1, (ref) => {
+      if (found === NONE && !db.isExpired(ref)) found = ref;
+    });
+  } while (found === NONE && cursor !== 0);
   return found;
 }
 

@@ -116,14 +116,6 @@ slowTest(
   },
 );
 
-slowTest('RANDOMKEY leaves most expired keys to active expiry', async (t) => {
-  const { call } = await startExpired(t, EXPIRING_KEYS);
-  t.equal(await call('RANDOMKEY'), 'h');
-  await call('DEL', 'h');
-  t.equal(await call('RANDOMKEY'), null);
-  t.ok((await call('DBSIZE')) >= 2600);
-});
-
 slowTest('HRANDFIELD passes through expired fields once', async (t) => {
   const { call } = await startExpired(t, EXPIRING_FIELDS);
   const { expireAtMs } = FieldTable.prototype;
