@@ -5,9 +5,8 @@
  */
 
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import { SLICE_MS, scheduleSlice } from '../../datatypes/keyspace/slices.js';
-import { countKeysInSlot, deleteKeysInSlot } from '../../datatypes/keyspace/slot-keys.js';
+import { countKeysInSlot, visitKeysInSlot } from '../../datatypes/keyspace/slot-keys.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import type { ServerContext } from '../context/context.js';
 
@@ -15,7 +14,7 @@ const TIME_SHARE = 1 / 2;
 const PAUSE_CHECK_MS = 10;
 const KEYS_PER_STEP = 50;
 /** Limits a slice where the clock stands still, in tests. */
-const SLICE_KEYS = 5000;
+const MAX_STEPS = 100;
 
 interface Job {
   /** The slots that still have keys to delete. */
@@ -77,7 +76,7 @@ export class SlotCleaner {
       return;
     }
     const untilMs = clock.elapsedMs() + durationMs;
-    const maxSteps = (SLICE_KEYS * durationMs) / SLICE_MS / this.keysPerStep;
+    const maxSteps = (MAX_STEPS * durationMs) / SLICE_MS;
     for (let steps = 0; steps < maxSteps && clock.elapsedMs() < untilMs; steps++) {
       const [job] = this.jobs;
       if (job === undefined) return;
@@ -85,11 +84,10 @@ export class SlotCleaner {
       if (slot === undefined) {
         this.jobs.shift();
         job.done();
-      } else if (isReplica || this.cleanSome(slot)) {
+      } else if (isReplica || this.cleanSome(slot, untilMs)) {
         // The primary of a replica decides about its keys.
         this.finish(job.slots, slot);
       }
-      keyspace.observer.catchUp?.();
     }
     if (this.jobs.length > 0) scheduleSlice(keyspace, TIME_SHARE, (ms) => this.slice(ms));
   }
@@ -101,8 +99,8 @@ export class SlotCleaner {
   }
 
   /** Deletes some keys of a slot. Returns whether it is empty. They live on elsewhere, so there are no keyspace events. */
-  private cleanSome(slot: number): boolean {
-    const { effects, keyspace, log } = this.context;
+  private cleanSome(slot: number, untilMs = this.context.clock.elapsedMs() + SLICE_MS): boolean {
+    const { clock, effects, keyspace, log } = this.context;
     const command = keyspace.settings.lazyfreeLazyServerDel ? 'UNLINK' : 'DEL';
     const hasKeys = (database: Database): boolean => countKeysInSlot(database, slot) > 0;
     const database = keyspace.databases.find(hasKeys);
@@ -111,17 +109,18 @@ export class SlotCleaner {
       log.notice(`Deleting keys in dirty slot ${slot} of database ${database.id}`);
       this.begun = { slot, database };
     }
-    const report = (ref: Ref): void => {
+    const found: { readonly ref: Ref; readonly hash: number }[] = [];
+    visitKeysInSlot(database, slot, KEYS_PER_STEP, (ref, hash) => found.push({ ref, hash }));
+    for (const { ref, hash } of found) {
+      // An observer may have deleted it.
+      if (!database.keys.has(hash, ref)) continue;
       const key = keyspace.entries.key(ref);
       effects.propagateBefore(database, [command, key]);
       effects.changedByServer(database, key);
-    };
-    deleteKeysInSlot(database, slot, RemovalReason.replaced, report, this.keysPerStep);
+      database.removeEntry(hash, ref);
+      keyspace.observer.catchUp?.();
+      if (clock.elapsedMs() >= untilMs) break;
+    }
     return !keyspace.databases.some(hasKeys);
-  }
-
-  /** The time that listeners need for a key is unknown. */
-  private get keysPerStep(): number {
-    return this.context.effects.hasListeners ? 1 : KEYS_PER_STEP;
   }
 }

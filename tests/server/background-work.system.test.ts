@@ -14,6 +14,7 @@ import { keySlot } from '../../datatypes/keyspace/slots.js';
 import { defineModule } from '../../modules/module.js';
 import { createCluster, type ValkeyServer } from '../../server/index.js';
 import { AofReplay } from '../../server/persistence/aof-replay.js';
+import { BytesClient } from '../helpers/bytes-client.js';
 import { requestText } from '../helpers/modules.js';
 import { startServer } from '../helpers/server.js';
 import { until } from '../helpers/until.js';
@@ -241,6 +242,8 @@ for (const [name, job] of Object.entries({ ...OBSERVED, ...OTHERS })) {
       const meter = new Meter();
       const [server, other] = await start(t, job, name in OBSERVED ? [meter.module] : []);
       await job.fill(server, size);
+      // Without a client that could wait, a load takes longer slices.
+      new BytesClient(server.engine);
       const longest = await meter.longestDuring(server, () => job.run(server, other));
       assert.ok(meter.units >= size / 4, `the job has done only ${meter.units} units`);
       return longest;
