@@ -25,6 +25,7 @@ import { memoryPerKey } from './memory-per-key.js';
 import { modules } from './modules.js';
 import { oneAtATime } from './one-at-a-time.js';
 import { readOptions } from './options.js';
+import { pauses } from './pauses.js';
 import { pipelined } from './pipelined.js';
 import { publishing } from './publishing.js';
 import { replication } from './replication.js';
@@ -57,6 +58,7 @@ const BENCHMARKS = {
   'growth-commands': growthCommands,
   'growth-cost': growthCost,
   'growth-stall': growthStall,
+  pauses,
   snapshot,
   tails,
   'save-load': saveLoad,

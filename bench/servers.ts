@@ -99,10 +99,14 @@ export class MeasuredServer {
 
   /** As `cpuMicros`, but not rounded to hundredths of a second, and without threads that have ended. */
   exactCpuMicros(): number {
-    const folder = `/proc/${this.child.pid}/task`;
-    const nanosOf = (thread: string) =>
-      Number.parseInt(readFileSync(`${folder}/${thread}/schedstat`, 'latin1'), 10);
-    return readdirSync(folder).reduce((sum, thread) => sum + nanosOf(thread), 0) / 1000;
+    const threads = readdirSync(`/proc/${this.child.pid}/task`);
+    return threads.reduce((sum, thread) => sum + this.exactThreadMicros(thread), 0);
+  }
+
+  /** As `exactCpuMicros`, of one thread. The default is the one that runs commands. */
+  exactThreadMicros(thread = `${this.child.pid}`): number {
+    const file = `/proc/${this.child.pid}/task/${thread}/schedstat`;
+    return Number.parseInt(readFileSync(file, 'latin1'), 10) / 1000;
   }
 
   /** As `cpuMicros`, of the thread that runs commands. */
