@@ -10,6 +10,8 @@ import {
 export class SlotRanges {
   readonly ranges: readonly (readonly [first: number, last: number])[];
   private readonly slots = noSlots();
+  /** Each log line of a migration has it. */
+  private text: string | null = null;
 
   constructor(ranges: SlotRanges['ranges']) {
     this.ranges = ranges;
@@ -36,6 +38,7 @@ export class SlotRanges {
 
   /** For example `0-99 200-200`. */
   toString(): string {
-    return this.ranges.map(([first, last]) => `${first}-${last}`).join(' ');
+    this.text ??= this.ranges.map(([first, last]) => `${first}-${last}`).join(' ');
+    return this.text;
   }
 }
