@@ -123,11 +123,11 @@ export class TextMap<K, V> extends Map<K, V> {
 
 const textOf = <K>(stored: K): K => (stored instanceof StandIn ? (stored.text as K) : stored);
 
-export class TextSet {
+export class TextSet<T = string> {
   /** Each text is also its own value, because values are iterated faster than keys. */
-  private readonly texts = new TextMap<string, string>();
+  private readonly texts = new TextMap<T, T>();
 
-  constructor(texts?: Iterable<string>) {
+  constructor(texts?: Iterable<T>) {
     if (texts !== undefined) for (const text of texts) this.add(text);
   }
 
@@ -135,16 +135,16 @@ export class TextSet {
     return this.texts.size;
   }
 
-  has(text: string): boolean {
+  has(text: T): boolean {
     return this.texts.has(text);
   }
 
-  add(text: string): this {
+  add(text: T): this {
     if (!this.has(text)) this.texts.set(text, text);
     return this;
   }
 
-  delete(text: string): boolean {
+  delete(text: T): boolean {
     return this.texts.delete(text);
   }
 
@@ -152,7 +152,7 @@ export class TextSet {
     this.texts.clear();
   }
 
-  [Symbol.iterator](): MapIterator<string> {
+  [Symbol.iterator](): MapIterator<T> {
     return this.texts.values();
   }
 }

@@ -20,12 +20,12 @@ class ChangedKeys {
   /** The keys are the arguments of these requests. */
   private earlier: PackedRequests | null = null;
   /** The recent keys of which only the expire time has changed. */
-  private retimed: Set<string> | null = null;
+  private retimed: TextSet | null = null;
 
   add(key: Uint8Array, isRetimed: boolean): void {
     const name = toLatin1(key, 0, key.length);
     if (!isRetimed) this.retimed?.delete(name);
-    else if (!this.recent.has(name)) this.retimed = (this.retimed ?? new Set()).add(name);
+    else if (!this.recent.has(name)) this.retimed = (this.retimed ?? new TextSet()).add(name);
     if (this.recent.add(name).size < MAX_IN_SET) return;
     this.earlier ??= new PackedRequests();
     this.earlier.push(Request.of(Array.from(this.recent, latin1)));

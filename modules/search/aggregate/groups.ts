@@ -1,5 +1,6 @@
 /** GROUPBY. It keeps the state of each group's reducers, and no rows. */
 import { HeapBytes, type HeapGuard } from '../../../datatypes/heap.js';
+import { TextMap } from '../../../protocol/bytes/text-map.js';
 import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
 import { type Accumulator, MAX_STATE_SLICE } from './reducers.js';
 import type { AggregateRow, RunningStage, StageOf } from './stages.js';
@@ -23,7 +24,7 @@ export class Groups implements RunningStage {
   private readonly stage: StageOf<'group'>;
   private readonly budget: WorkBudget;
   private readonly heap: HeapGuard;
-  private readonly groups = new Map<RowValue, Group>();
+  private readonly groups = new TextMap<RowValue, Group>();
 
   constructor(stage: StageOf<'group'>, budget: WorkBudget, heap: HeapGuard) {
     this.stage = stage;

@@ -1,4 +1,6 @@
 /** The functions of REDUCE. */
+
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import { asNumber, compare, type RowValue } from './values.js';
 
 /** A longer state is merged in slices, so it must be a plain list of values. */
@@ -41,7 +43,7 @@ class Count implements Accumulator {
 }
 
 export class Distinct implements Accumulator {
-  protected readonly values = new Set<RowValue>();
+  protected readonly values = new TextSet<RowValue>();
 
   add(value: RowValue): void {
     if (value !== undefined) this.values.add(value);

@@ -1,5 +1,6 @@
 /** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
 
+import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { Keyspace, ReplyWriter } from '../../module.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { numberReader, textReader } from '../query/field-values.js';
@@ -109,7 +110,7 @@ export function shownValues(
   columns: readonly RowColumn[],
   { fields = [], values }: AggregateRow,
 ): Map<string, RowValue> {
-  const pairs = new Map<string, RowValue>();
+  const pairs = new TextMap<string, RowValue>();
   for (let i = 0; i < fields.length; i += 2) {
     pairs.set(fields[i] as string, fields[i + 1] as string);
   }

@@ -11,6 +11,7 @@ import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
 import { NONE } from '../../../datatypes/store/arena.js';
 import { NEVER } from '../../../datatypes/store/entry.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { Documents } from '../store/documents.js';
@@ -84,7 +85,7 @@ export class SearchIndex {
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
   private readonly deadlines: NumberIndex;
   /** Keys that could not be indexed for lack of memory. A query indexes them first. */
-  private readonly stale = new Set<string>();
+  private readonly stale = new TextSet();
   /** The latest expire time of what was left out while its key still existed. */
   private lapsedAtMs = -Infinity;
   private backfill: Backfill | null = null;
@@ -250,10 +251,10 @@ export class SearchIndex {
   }
 
   /** The keys of all documents, and those that are still to be indexed. */
-  keys(): Set<string> {
+  keys(): TextSet {
     const { documents, keyspace, source } = this;
     keyspace.heap.reserve(BYTES_PER_KEY * (documents.size + this.unscannedKeys));
-    const keys = new Set<string>();
+    const keys = new TextSet();
     // Only indexing a key tells whether it is valid.
     while (this.rules.rejectsInvalidKeys && !this.isReady) this.backfillStep();
     for (const key of this.stale) this.updateOrSkip(key);

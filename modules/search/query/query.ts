@@ -1,5 +1,6 @@
 /** What FT.SEARCH and FT.AGGREGATE share: the query string with its KNN clause, and the options that bear on it. */
 
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import { fieldNamed } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import {
@@ -49,8 +50,8 @@ const INVALID_QUERY = failure('Invalid query string syntax');
 
 /** Collects the options of a request, and then parses its query string. */
 export class QueryOptions {
-  readonly parameters = new Map<string, string>();
-  private readonly used = new Set<string>();
+  readonly parameters = new TextMap<string, string>();
+  private readonly used = new TextSet();
   protected readonly index: SearchIndex;
   protected readonly settings: SearchSettings;
   protected timeoutMs = 0;

@@ -1,4 +1,6 @@
 /** FT.TAGVALS on this server: the distinct tags of a field. */
+
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { TagFieldIndex } from '../index/fields.js';
 import { fieldNamed } from '../index/schema.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
@@ -17,7 +19,7 @@ function* collect({ accepts, index }: QueryScope, alias: string): CpuSteps<strin
   const { documents, keyspace } = index;
   const { terms } = index.field<TagFieldIndex>(alias);
   const budget = new WorkBudget();
-  const tags = new Set<string>();
+  const tags = new TextSet();
   const add = (tag: string) => {
     keyspace.heap.reserve(BYTES_PER_TAG + tag.length);
     tags.add(tag);
