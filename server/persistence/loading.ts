@@ -58,7 +58,7 @@ const LOAD_SLICE_MS = 2;
 /** How much of an RDB file is loaded between two readings of the clock. */
 const LOAD_STEP_BYTES = 32 * 1024;
 /** Both are this many times larger while no client is connected, because short slices slow a load down. */
-const UNWATCHED_FACTOR = 8;
+const UNWATCHED_FACTOR = 32;
 
 export interface LoadingParts {
   readonly clients: { readonly executing: Client | null; readonly size: number };
