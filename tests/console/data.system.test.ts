@@ -314,7 +314,9 @@ for (const emulate of ['valkey', 'redis']) {
     await stockIndex(call);
     await clock.advance(1000);
     const index = await run(readIndex('catalog', false));
-    t.matchStrict(index, { documents: 30, prefixes: ['item:'], keyType: 'HASH', backfill: null });
+    // Redis leaves out the item whose weight is not a number.
+    const documents = emulate === 'redis' ? 29 : 30;
+    t.matchStrict(index, { documents, prefixes: ['item:'], keyType: 'HASH', backfill: null });
     t.ok(index.bytes > 0 && index.failures > 0);
     t.matchStrict(
       index.fields.find(({ name }) => name === 'kind'),
