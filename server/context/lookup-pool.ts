@@ -75,7 +75,9 @@ export class LookupPool {
 
   private startHelper(): ChildProcess {
     const variables = { VALKEY_TS_LOOKUP_HELPER: '1', UV_THREADPOOL_SIZE: `${HELPER_THREADS}` };
-    const helper = spawn(ownBinary(), helperArguments('system-lookup.js', 'answerLookups'), {
+    // The library is in another directory than the program's files.
+    const args = helperArguments('../bundle/system-lookup.js', 'answerLookups');
+    const helper = spawn(ownBinary(), args, {
       env: { ...process.env, ...variables, NODE_OPTIONS: '' },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       windowsHide: true,

@@ -23,5 +23,5 @@ export function startAgain(args: readonly string[], options: SpawnOptions): Chil
  */
 export function helperArguments(file: string, main: string): readonly string[] {
   if (IS_EXECUTABLE) return [];
-  return ['-e', `${readOwnFile(`../bundle/${file}`)}module.exports.${main}();`];
+  return ['-e', `${readOwnFile(file)}module.exports.${main}();`];
 }
