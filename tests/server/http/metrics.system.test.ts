@@ -273,11 +273,11 @@ t.test('each index has its figures', async (t) => {
   const port = await freePort();
   const { call, clock } = await startServer(t, { emulate: 'redis', config: { 'http-port': port } });
   await call('SELECT', 2);
-  await call('FT.CREATE', 'a"é', 'SCHEMA', 'n', 'NUMERIC');
+  await call('FT.CREATE', 'a"é', 'SCHEMA', 'n', 'NUMERIC', 'm', 'NUMERIC');
   // The backfill ends.
   await clock.advance(1000);
   for (const [key, n] of Object.entries({ a: 1, b: 2, c: 'no number' }))
-    await call('HSET', key, 'n', n);
+    await call('HSET', key, 'n', n, 'm', 0);
   const { values } = await scrape(port);
   const names = [
     'num_docs',
@@ -287,6 +287,6 @@ t.test('each index has its figures', async (t) => {
     'percent_indexed',
   ];
   const figure = (name) => values.get(`redis_search_index_${name}{db="db2",index_name="a\\"é"}`);
-  t.strictSame(names.map(figure), [3, 2, 1, 0, 1]);
+  t.strictSame(names.map(figure), [2, 4, 1, 0, 1]);
   t.ok(figure('total_index_memory_size_bytes') > 0);
 });
