@@ -38,5 +38,5 @@ export function addSyslog(
   warn: (message: string) => void,
 ): void {
   if (settings.syslogEnabled)
-    log.syslog = openSyslog({ settings, warn, nowMs: () => clock.nowMicros() / 1000 });
+    log.syslog = openSyslog({ settings, warn, elapsedMs: () => clock.elapsedMs() });
 }

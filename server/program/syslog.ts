@@ -7,6 +7,7 @@ import { existsSync, writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { systemErrorText } from '../../persistence/strerror.js';
+import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { codeOf } from '../../protocol/thrown.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import { descriptorOf } from '../context/sockets.js';
@@ -33,7 +34,7 @@ const LOCAL0_FACILITY = 16;
 
 export interface SyslogParts {
   readonly settings: Pick<ConfigValues, 'syslogFacility' | 'syslogIdent'>;
-  readonly nowMs: () => number;
+  readonly elapsedMs: () => number;
   readonly warn: (message: string) => void;
 }
 
@@ -102,13 +103,13 @@ class Syslog implements LevelSink {
 
   /** @throws {Error} If it is too early for another attempt. */
   private start(): ChildProcess {
-    const { nowMs, settings, warn } = this.parts;
-    const lateMs = nowMs() - this.restartAtMs;
+    const { elapsedMs, settings, warn } = this.parts;
+    const lateMs = elapsedMs() - this.restartAtMs;
     if (lateMs < 0) throw new Error(`${PROGRAM} is not running`);
     if (lateMs > LAST_RESTART_MS) this.restartDelayMs = 0;
-    this.restartAtMs = nowMs() + this.restartDelayMs;
+    this.restartAtMs = elapsedMs() + this.restartDelayMs;
     this.restartDelayMs = Math.min(this.restartDelayMs * 2 || FIRST_RESTART_MS, LAST_RESTART_MS);
-    const tag = `${Buffer.from(settings.syslogIdent, 'latin1')}[${process.pid}]`;
+    const tag = `${fromByteString(settings.syslogIdent)}[${process.pid}]`;
     const args = ['-t', tag, '-p', `${settings.syslogFacility}.notice`];
     // Detached, so that Ctrl-C does not end it before the server's last messages. It exits when its input ends.
     const logger = spawn(PROGRAM, this.hasLevels ? [...args, ...LEVEL_OPTIONS] : args, {
