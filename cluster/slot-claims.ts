@@ -19,6 +19,9 @@ import type { Packet } from './packet.js';
 import { becomeReplica, setNodeAsPrimary } from './roles.js';
 import type { ClusterState } from './state.js';
 
+/** The ranges of one claim that get a log line each. Thousands of lines would cost more than the migration. */
+const MAX_LOGGED_RANGES = 32;
+
 /** A primary says which slots it has. */
 interface Claim {
   readonly claimant: ClusterNode;
@@ -89,10 +92,13 @@ function addMoved(ranges: MovedRange[], next: MovedRange): void {
 }
 
 function logMoved({ host }: ClusterState, ranges: readonly MovedRange[], to: ClusterNode): void {
-  for (const { first, last, source } of ranges) {
+  for (const { first, last, source } of ranges.slice(0, MAX_LOGGED_RANGES)) {
     const way = `from node ${nameWithShard(source)} to node ${nameWithShard(to)}`;
     host.log('notice', `Slot range [${first}, ${last}] is migrated ${way}.`);
   }
+  const others = ranges.length - MAX_LOGGED_RANGES;
+  if (others > 0)
+    host.log('notice', `${others} more slot ranges are migrated to node ${nameWithShard(to)}.`);
 }
 
 /** Tells the log that this node stays a primary although its last slot has gone. */

@@ -111,6 +111,15 @@ t.test('CLUSTER MIGRATESLOTS is logged', async (t) => {
   );
 });
 
+t.test('Scattered slots do not get a log line each', async (t) => {
+  const { cluster, first, second, third } = await startLogged(t);
+  const ranges = Array.from({ length: 100 }, (_, i) => `${2 * i} ${2 * i}`).join(' ');
+  await first.ask(`MIGRATESLOTS SLOTSRANGE ${ranges} NODE ${second.id}`);
+  await cluster.clock.advance(1000);
+  t.equal(third.log().match(/Slot range /g).length, 32);
+  t.match(third.log(), '68 more slot ranges are migrated to node id (B) in shard id.');
+});
+
 t.test('Who changes the members of the cluster is logged', async (t) => {
   const { replica, second } = await startLogged(t);
   const requests = [
