@@ -73,9 +73,9 @@ class Meter {
 
 interface Job {
   readonly size: number;
-  readonly role?: 'node' | 'replica';
+  readonly role?: 'node' | 'target' | 'replica';
   /** Writes `size` keys or elements. */
-  fill(server: ValkeyServer, size: number): Promise<unknown>;
+  fill(server: ValkeyServer, size: number, other: ValkeyServer): Promise<unknown>;
   /** Starts the job, and resolves when it has finished. */
   run(server: ValkeyServer, other: ValkeyServer): Promise<unknown>;
 }
@@ -208,6 +208,28 @@ const OTHERS: Record<string, Job> = {
     fill: saveAndFlush,
     run: ({ engine }) => engine.loading.loadAtStart(),
   },
+  'a diskless load': {
+    size: 3000,
+    role: 'replica',
+    async fill(replica, size, primary) {
+      await replica.call('REPLICAOF', 'NO', 'ONE');
+      await replica.call('CONFIG', 'SET', 'repl-diskless-load', 'swapdb');
+      await strings(replica, 1);
+      await strings(primary, size);
+    },
+    run(replica, primary) {
+      // Otherwise the load would not wait for a timer between its slices.
+      replica.clock.isMovedByHand = false;
+      const [{ host, port }] = primary.ports.bound;
+      return untilInfo(`REPLICAOF ${host} ${port}`, 'master_link_status:up')(replica);
+    },
+  },
+  'importing a slot': {
+    size: 2000,
+    role: 'target',
+    fill: (_, size, source) => strings(source, size),
+    run: (target, source) => migrate(source, target, SLOT),
+  },
   'loading the base of an AOF': { size: 3000, fill: saveAndFlush, run: replaying('dump.rdb') },
   'replaying a transaction': {
     size: 2000,
@@ -222,10 +244,10 @@ const OTHERS: Record<string, Job> = {
 
 /** Returns the server to measure, and the other node or the primary. */
 async function start(t: Test, { role }: Job, modules: unknown[]): Promise<ValkeyServer[]> {
-  if (role === 'node') {
+  if (role === 'node' || role === 'target') {
     const cluster = await createCluster({ shards: 2, clock: 'manual', seed: 1, modules });
     t.teardown(() => cluster.close());
-    return cluster.nodes.toReversed();
+    return role === 'target' ? cluster.nodes : cluster.nodes.toReversed();
   }
   const dir = mkdtempSync(join(tmpdir(), 'background-'));
   const { server } = await startServer(t, { modules, replays: false, config: { dir, save: '' } });
@@ -241,7 +263,7 @@ for (const [name, job] of Object.entries({ ...OBSERVED, ...OTHERS })) {
     const measure = async (size: number) => {
       const meter = new Meter();
       const [server, other] = await start(t, job, name in OBSERVED ? [meter.module] : []);
-      await job.fill(server, size);
+      await job.fill(server, size, other);
       // Without a client that could wait, a load takes longer slices.
       new BytesClient(server.engine);
       const longest = await meter.longestDuring(server, () => job.run(server, other));
