@@ -48,8 +48,8 @@ export interface Effects {
   readonly propagates: boolean;
   /** Reports a changed key to WATCH and client-side caching, and adds `changes` to the dirty counter. */
   changed(database: Database, key: Uint8Array, changes: number): void;
-  /** Like `changed`, if only the key's expire time has changed. @internal */
-  retimed(database: Database, key: Uint8Array): void;
+  /** Like `changed`, if only the expire time of the key, or of its fields, has changed. @internal */
+  retimed(database: Database, key: Uint8Array, changes: number): void;
   /** Sends a keyspace event. */
   notify(database: Database, eventClass: EventClass, event: string, key: Uint8Array): void;
   /**

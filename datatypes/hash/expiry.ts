@@ -16,7 +16,13 @@ import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
-import { conditionAllows, readCondition, readExpireTime, type SetterForm } from '../keys/expiry.js';
+import {
+  conditionAllows,
+  readCondition,
+  readExpireTime,
+  reportRetimed,
+  type SetterForm,
+} from '../keys/expiry.js';
 import { NEVER } from '../store/entry.js';
 import { findFields, readFieldCount, requireFieldsAt } from './fields-argument.js';
 import { type HashValue, writeHash } from './value.js';
@@ -161,7 +167,7 @@ function expireBy(form: SetterForm): Command['run'] {
     hash.writeBack(call.db);
     if (done.length === 0) return;
     if (isPast) return reportExpired(call, hash, done);
-    call.changed(1, EventClass.hash, 'hexpire', done.length);
+    reportRetimed(call, EventClass.hash, 'hexpire', done.length);
     if (!call.effects.propagates) return;
     const request = ['HPEXPIREAT', call.bytes(1), String(expireTime)];
     if (mayDiffer && done.length < count) {
@@ -238,7 +244,7 @@ const hpersist = command(
     }
     hash.writeBack(call.db);
     if (done.length === 0) return;
-    call.changed(1, EventClass.hash, 'hpersist', done.length);
+    reportRetimed(call, EventClass.hash, 'hpersist', done.length);
     if (done.length === count) return;
     propagateFields(call, ['HPERSIST', call.bytes(1), 'FIELDS', String(done.length)], done);
   },

@@ -5,6 +5,7 @@ import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
 import { EXPIRY_OPTIONS, readExpireAt, readSetOptions, SetOption } from '../command/options.js';
+import { reportRetimed } from '../keys/expiry.js';
 import { NONE } from '../store/arena.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
@@ -203,7 +204,7 @@ const hgetex = command(
     hash.writeBack(call.db);
     if (done.length === 0) return;
     if (isPast) return reportExpired(call, hash, done);
-    call.changed(1, EventClass.hash, persists ? 'hpersist' : 'hexpire', done.length);
+    reportRetimed(call, EventClass.hash, persists ? 'hpersist' : 'hexpire', done.length);
     const fields = ['FIELDS', String(done.length)];
     if (persists) propagateFields(call, ['HPERSIST', call.bytes(1), ...fields], done);
     else propagateFields(call, ['HPEXPIREAT', call.bytes(1), String(expireTime), ...fields], done);

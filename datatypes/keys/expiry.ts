@@ -151,16 +151,22 @@ function expireKey(call: Call, form: SetterForm): boolean {
   }
   call.db.setExactExpiry(ref, exactMs);
   if (form.name !== 'pexpireat') propagateExpireTime(call, exactMs);
-  reportRetimed(call, 'expire');
+  reportRetimed(call, EventClass.generic, 'expire');
   return true;
 }
 
-function reportRetimed(call: Call, event: string): void {
+/** Like `call.changed`, if only expire times have changed: modules then need not read the value again. */
+export function reportRetimed(
+  call: Call,
+  eventClass: EventClass,
+  event: string,
+  changes = 1,
+): void {
   const { db, effects } = call;
-  if (!effects.hasListeners) return call.changedWithoutEvent(1, 1);
+  if (!effects.hasListeners) return call.changedWithoutEvent(1, changes);
   const key = call.bytes(1);
-  effects.retimed(db, key);
-  effects.notify(db, EventClass.generic, event, key);
+  effects.retimed(db, key, changes);
+  effects.notify(db, eventClass, event, key);
 }
 
 /** Propagates an absolute time, so that the key expires at the same time on replicas. */
@@ -225,7 +231,7 @@ export const persist = command(
     const ref = call.write(1);
     if (ref === NONE || !call.keyspace.entries.hasExpiry(ref)) return call.reply.integer(0);
     call.db.setExpiry(ref, NEVER);
-    reportRetimed(call, 'persist');
+    reportRetimed(call, EventClass.generic, 'persist');
     call.reply.integer(1);
   },
   FAST_PATH,

@@ -89,8 +89,8 @@ export class KeyChanges {
   }
 
   /** @internal */
-  retimed(database: Database, key: Uint8Array): void {
-    this.dirty++;
+  retimed(database: Database, key: Uint8Array, changes: number): void {
+    this.dirty += changes;
     this.notifyKeyListeners(database, key, false, true);
   }
 

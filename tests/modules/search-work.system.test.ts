@@ -156,8 +156,9 @@ t.test(
 t.test('EXPIRE and PERSIST move the deadline of a document without indexing it', async (t) => {
   const { call, clock, index, run } = await start(t, 5);
   await run('DEBUG SET-ACTIVE-EXPIRE 0');
-  await run('HPEXPIRE 3 5 FIELDS 1 t');
   const updates = callsOf(t, index, 'indexKey');
+  for (const line of ['HPEXPIRE 3 5', 'HGETEX 2 PX 5', 'HPERSIST 2'])
+    await run(`${line} FIELDS 1 t`);
   for (const line of ['PEXPIRE 1 5', 'PEXPIRE 2 5', 'PERSIST 2', 'EXPIRE 3 9']) await run(line);
   t.equal(updates().length, 0);
   const both = ["redis.call('HSET', KEYS[1], 't', 'other')", "redis.call('EXPIRE', KEYS[1], 9)"];
