@@ -33,6 +33,8 @@ export type {
   ValueType,
 } from '../persistence/values/module.js';
 export type { Answer } from '../protocol/answer.js';
+/** @internal */
+export { TextMap, TextSet } from '../protocol/bytes/text-map.js';
 export { wrongArity } from '../protocol/refusals/common.js';
 export { isRefusal, type Refusal, refusal } from '../protocol/refusals/refusal.js';
 export type { ReplyWriter } from '../protocol/reply.js';
@@ -201,7 +203,7 @@ export interface ModuleState {
    * must not modify keys.
    */
   keyChanged?(database: Database, key: Uint8Array): NoPromise;
-  /** Replaces `keyChanged` if only the key's expire time has changed. @internal */
+  /** Replaces `keyChanged` if only the expire time of the key, or of its fields, has changed. @internal */
   keyRetimed?(database: Database, key: Uint8Array): void;
   /** Called before these databases are flushed. */
   flushed?(databases: readonly Database[]): NoPromise;

@@ -1,5 +1,5 @@
 /** Selects series by their labels. */
-import { type Call, forEachValue, type IndexTerm, readKey } from '../module.js';
+import { type Call, forEachValue, type IndexTerm, readKey, TextSet } from '../module.js';
 import { type SeriesArguments, seriesError } from './arguments.js';
 import { SERIES_TYPE } from './format.js';
 import { KeyedSeries } from './links.js';
@@ -16,7 +16,7 @@ const LIST_GROWTH = 80;
 /** `label=value`, `label=(a,b)` or `label=`, or one of these with `!=`. A missing label has the empty value. */
 export interface Condition {
   readonly name: string;
-  readonly values: ReadonlySet<string>;
+  readonly values: TextSet<string>;
   readonly isNegated: boolean;
 }
 
@@ -32,10 +32,10 @@ export function readCondition(args: SeriesArguments): Condition {
   const name = isQuoted ? quotedName : text.slice(0, isNegated ? equalsAt - 1 : equalsAt);
   if (equalsAt < 0 || name === '') throw BAD_FILTER;
   const value = unquoted(text.slice(equalsAt + 1));
-  if (!value.startsWith('(')) return { name, isNegated, values: new Set([value]) };
+  if (!value.startsWith('(')) return { name, isNegated, values: new TextSet([value]) };
   if (!value.endsWith(')')) throw BAD_FILTER;
   args.call.heap.reserve(LIST_GROWTH * value.length);
-  const values = new Set(value === '()' ? [] : splitList(value.slice(1, -1)));
+  const values = new TextSet(value === '()' ? [] : splitList(value.slice(1, -1)));
   if (values.has('')) throw BAD_FILTER;
   return { name, isNegated, values };
 }

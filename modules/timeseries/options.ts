@@ -1,5 +1,6 @@
 /** Parses, validates and formats the options of a series. */
 
+import { TextMap } from '../module.js';
 import { isTimestamp, type SeriesArguments, seriesError } from './arguments.js';
 import type { Labels } from './labels.js';
 import { ENCODINGS, POLICIES, type Policy, type SeriesOptions } from './series.js';
@@ -46,7 +47,7 @@ export function readOption(args: SeriesArguments, into: Partial<SeriesOptions>):
 }
 
 function readLabels(args: SeriesArguments): Labels {
-  const labels = new Map<string, string>();
+  const labels = new TextMap<string, string>();
   while (args.hasMore && labels.size < MAX_LABEL_BYTES) {
     const name = args.text(BAD_LABELS);
     if (AFTER_LABELS.test(name)) {

@@ -1,5 +1,5 @@
 /** The commands that query several series by label: TS.QUERYINDEX, TS.MGET, TS.MRANGE and TS.MREVRANGE. */
-import type { Call, ReplyWriter } from '../module.js';
+import { type Call, type ReplyWriter, TextMap } from '../module.js';
 import { SeriesArguments, seriesError } from './arguments.js';
 import { Bucket, REDUCERS, type Reducer } from './bucket.js';
 import { type Condition, readCondition, select } from './filter.js';
@@ -192,7 +192,7 @@ function replyGroups(
   query: RangeQuery,
 ): void {
   const { reply } = call;
-  const groups = new Map<string, KeyedSeries[]>();
+  const groups = new TextMap<string, KeyedSeries[]>();
   for (const match of matches) {
     const value = match.series.labels.get(label);
     if (value === undefined) continue;

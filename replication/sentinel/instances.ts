@@ -1,4 +1,6 @@
 /** What a Sentinel knows of primaries, their replicas, and the other Sentinels that monitor them. */
+
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import { invariant } from '../../protocol/invariant.js';
 import type { InstanceAddress } from './host.js';
 import type { InstanceLink } from './link.js';
@@ -200,7 +202,7 @@ export interface PrimarySettings {
 export class Primary extends MonitoredServer {
   readonly settings: PrimarySettings;
   /** The names under which its servers know commands, by the usual names in lower case. */
-  readonly renamedCommands = new Map<string, string>();
+  readonly renamedCommands = new TextMap<string, string>();
   readonly replicas = new Map<string, MonitoredReplica>();
   readonly peers = new Map<string, Peer>();
   /** The epoch in which its address was decided. */

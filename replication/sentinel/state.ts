@@ -1,4 +1,6 @@
 /** What all parts of a Sentinel share: its settings, the primaries it monitors, and how it reports events. */
+
+import { TextMap } from '../../protocol/bytes/text-map.js';
 import { invariant } from '../../protocol/invariant.js';
 import { type EventLevel, type InstanceAddress, isSameAddress, type SentinelHost } from './host.js';
 import { type AnyInstance, type Peer, type Primary, primaryOf } from './instances.js';
@@ -58,7 +60,7 @@ export class SentinelState {
     denyScriptsReconfig: true,
   };
   readonly failures: SimulatedFailures = { afterElection: false, afterPromotion: false };
-  readonly primaries = new Map<string, Primary>();
+  readonly primaries = new TextMap<string, Primary>();
   /** Hellos that mention a name whose first lookup is pending. */
   readonly waitingHellos = new Set<string>();
   /** 40 hexadecimal digits, the same for ever; empty until they are chosen. */

@@ -3,6 +3,8 @@ import { NameMap } from '../../protocol/bytes/name-map.js';
 import { cacheKeyOf, TextMap, TextSet } from '../../protocol/bytes/text-map.js';
 import { Table } from '../../scripting/machine/table.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
+import { startServer } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const long = (end: string | number): string => `${end}`.padStart(16_384);
 const LONG = Array.from({ length: 20 }, (_, i) => long(i));
@@ -40,3 +42,28 @@ t.test('V8 gets few long keys of one length', async (t) => {
   t.ok(LONG.every((key, i) => names.get(key) === i && table.get(key) === i));
   t.equal(new Set(LONG.map((key) => cacheKeyOf(key).slice(0, 100))).size, LONG.length);
 });
+
+for (const request of [
+  ['TS.MGET', 'FILTER', `a=(${LONG.join().replaceAll(' ', 'x')})`],
+  ['FT.CREATE', 'j', 'STOPWORDS', LONG.length, ...LONG, 'SCHEMA', 't', 'TEXT'],
+  ['FT.SEARCH', 'i', '*', 'INKEYS', LONG.length, ...LONG],
+  ['FT.AGGREGATE', 'i', '*', 'LOAD', LONG.length, ...LONG],
+]) {
+  slowTest(`${request[0]} gives V8 few long keys of one length`, async (t) => {
+    const { call } = await startServer(t, { emulate: 'redis' });
+    await call('FT.CREATE', 'i', 'SCHEMA', 't', 'TEXT');
+    const insertions = [
+      t.capture(Map.prototype, 'set', Map.prototype.set),
+      t.capture(Set.prototype, 'add', Set.prototype.add),
+    ];
+    await call(...request);
+    for (const { restore } of insertions) restore();
+    const isLong = ({ args: [key] }) => typeof key === 'string' && key.length >= 16_384;
+    const keys = insertions.flatMap((calls) =>
+      calls()
+        .filter(isLong)
+        .map(({ args }) => args[0]),
+    );
+    t.ok(new Set(keys).size < LONG.length);
+  });
+}

@@ -1,6 +1,7 @@
 /** Parses FT.AGGREGATE into the columns to load and the stages to run. */
 
 import type { HeapGuard } from '../../../datatypes/heap.js';
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import type { ValueForm } from '../index/document-readers.js';
 import { type Field, fieldNamed, type Schema } from '../index/schema.js';
 import type { QueryScope } from '../query/matches.js';
@@ -76,9 +77,12 @@ export class AggregateParser implements ExpressionContext {
   /** The name of the KNN distance in the query string, which may be a parameter. */
   private readonly writtenScoreName: string | undefined;
 
-  protected readonly columns = new Map<string, { position: number; source: RowColumn['source'] }>();
+  protected readonly columns = new TextMap<
+    string,
+    { position: number; source: RowColumn['source'] }
+  >();
   /** The columns that LOAD names, or a stage makes. */
-  protected readonly named = new Set<string>();
+  protected readonly named = new TextSet<string>();
   private readonly loaded: string[] = [];
   protected loadsAll = false;
   /** The cost for each row of the stage that is being read. */
@@ -136,7 +140,7 @@ export class AggregateParser implements ExpressionContext {
       throw error;
     }
     const query = options.parse(this.text);
-    for (const name of new Set(loaded)) {
+    for (const name of new TextSet(loaded)) {
       const source = this.sourceOf(name);
       if (typeof source === 'object' && source.type === 'VECTOR') {
         throw failure(`Loading of vector fields is not supported (field \`${name}\`)`);

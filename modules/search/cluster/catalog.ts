@@ -4,6 +4,8 @@
  * Each name has one entry, and of two entries for a name the later wins. So nodes agree once they have exchanged their
  * entries, in any order. A dropped name keeps an entry, or a node that was down would bring its index back.
  */
+
+import { TextMap } from '../../../protocol/bytes/text-map.js';
 import { isSameWords } from '../index/schema.js';
 
 /** What a name stands for: the words after FT.CREATE, or the index of an alias. Null if it was dropped. */
@@ -49,7 +51,7 @@ export class Catalog {
   /** Counts the changes at this node. */
   revision = 0;
   /** By database and name, each with the revision that brought it. */
-  private readonly known = new Map<
+  private readonly known = new TextMap<
     string,
     { readonly entry: CatalogEntry; readonly revision: number }
   >();

@@ -3,6 +3,7 @@
  * restarts gets all of it. Replicas take part, but get their indexes from their primaries.
  */
 import type { ClusterNode } from '../../../cluster/node.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Database, ModuleHost } from '../../module.js';
 import type { ModuleCluster } from '../../peers.js';
 import type { Steps } from '../../work.js';
@@ -80,11 +81,13 @@ export class CatalogGossip {
     this.apply(true);
     const before = definitions.namesIn(database);
     command();
-    const entries = [...new Set([...before, ...definitions.namesIn(database)])].flatMap((name) => {
-      const meaning = definitions.definitionOf(database.id, name);
-      if (isSameDefinition(meaning, catalog.get(database.id, name)?.meaning)) return [];
-      return catalog.change(database.id, name, meaning, this.host.keyspace.clock.now());
-    });
+    const entries = [...new TextSet([...before, ...definitions.namesIn(database)])].flatMap(
+      (name) => {
+        const meaning = definitions.definitionOf(database.id, name);
+        if (isSameDefinition(meaning, catalog.get(database.id, name)?.meaning)) return [];
+        return catalog.change(database.id, name, meaning, this.host.keyspace.clock.now());
+      },
+    );
     this.cluster.soon(() => this.update());
     return entries;
   }

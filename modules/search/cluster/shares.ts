@@ -20,6 +20,7 @@ import {
 } from '../../../datatypes/keyspace/slot-set.js';
 import { keySlot, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { QueryScope } from '../query/matches.js';
 
 /** The keys of one slot are listed in one step. */
@@ -106,18 +107,18 @@ export class KeyFilter {
   readonly accepts: ((key: Uint8Array) => boolean) | undefined;
   readonly fewKeys: QueryScope['fewKeys'];
   private readonly plan: SharePlan;
-  private readonly counted: Set<string>;
+  private readonly counted: TextSet<string>;
 
   constructor(database: Database, plan: SharePlan, counted: readonly string[]) {
     this.plan = plan;
-    this.counted = new Set(counted);
+    this.counted = new TextSet(counted);
     const open = plan.passed.filter(({ isMigrated }) => isMigrated).flatMap(({ slots }) => slots);
     if (
       counted.length + open.length === 0 &&
       countKeys(database, plan.served) === database.keys.size
     )
       return;
-    const [served, migrated, before] = [setOf(plan.served), setOf(open), new Set(counted)];
+    const [served, migrated, before] = [setOf(plan.served), setOf(open), new TextSet(counted)];
     this.fewKeys = (max) =>
       countKeys(database, plan.served) < Math.min(max, MAX_LISTED_KEYS)
         ? keysIn(database, plan.served)

@@ -1,5 +1,6 @@
 /** Parses FT.CREATE. */
 
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import {
   ArgumentReader,
   checkPositive,
@@ -111,7 +112,7 @@ export class CanonicalReader extends ArgumentReader {
 
 /** A schema from a file has not been through the parser. @throws {Refusal} When FT.CREATE could not have made it. */
 export function checkSchema({ fields }: Schema): void {
-  if (new Set(fields.map(({ alias }) => alias)).size < fields.length) {
+  if (new TextSet(fields.map(({ alias }) => alias)).size < fields.length) {
     throw failure('Two fields have the same alias');
   }
   checkCount('attributes', fields.length, WIDEST_LIMITS['max-attributes']);
@@ -229,8 +230,8 @@ export function readFields(
   limits: SearchSettings,
   grammar: CreateGrammar,
 ): readonly Field[] {
-  const fields = new Map(schema.fields.map((field) => [field.alias, field]));
-  const identifiers = new Set<string>();
+  const fields = new TextMap(schema.fields.map((field) => [field.alias, field]));
+  const identifiers = new TextSet<string>();
   let textCount = textFields(schema).length;
   while (words.remaining > 0) {
     const identifier = words.next();

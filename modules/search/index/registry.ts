@@ -2,6 +2,7 @@
 
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { NameMap } from '../../../protocol/bytes/name-map.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
 import { MATCHING_RULES } from '../text/matching-rules.js';
@@ -32,7 +33,7 @@ class DatabaseIndexes {
   scan = new BackfillScan();
   readonly aliases = new NameMap<string, SearchIndex>();
   /** In a cluster: indexes that a flush has dropped, and that the node has yet to create again. */
-  readonly flushed = new Set<string>();
+  readonly flushed = new TextSet<string>();
 }
 
 export class Registry {

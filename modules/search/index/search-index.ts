@@ -11,7 +11,7 @@ import { RemovalReason } from '../../../datatypes/keyspace/removal-reason.js';
 import { NONE } from '../../../datatypes/store/arena.js';
 import { NEVER } from '../../../datatypes/store/entry.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
-import { TextSet } from '../../../protocol/bytes/text-map.js';
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
 import { Documents } from '../store/documents.js';
@@ -102,7 +102,9 @@ export class SearchIndex {
     this.documents = new Documents(keyspace);
     this.textIndex = new TextIndex(keyspace, schema, rules);
     this.source = source;
-    this.fields = new Map(schema.fields.map((field) => [field.alias, this.newFieldIndex(field)]));
+    this.fields = new TextMap(
+      schema.fields.map((field) => [field.alias, this.newFieldIndex(field)]),
+    );
     this.vectorIndexes = [...this.fields.values()].flatMap((field) =>
       field instanceof VectorFieldIndex ? field.vectors.index : [],
     );

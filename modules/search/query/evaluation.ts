@@ -3,6 +3,7 @@
  * that do not change meanwhile.
  */
 
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { NumericFieldIndex, TagFieldIndex, VectorFieldIndex } from '../index/fields.js';
 import { bandOf } from '../index/geo.js';
 import type { SearchIndex } from '../index/search-index.js';
@@ -105,7 +106,7 @@ export class QueryEvaluator {
 
   private *tags({ field, patterns }: TagNode): CpuSteps<Lookup[]> {
     const { terms } = this.index.field<TagFieldIndex>(field);
-    const names = new Set<string>();
+    const names = new TextSet<string>();
     for (const { form, text } of patterns) {
       const candidates =
         form === 'exact' ? [text] : terms.sorted.withPrefix(form === 'prefix' ? text : '');

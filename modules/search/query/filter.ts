@@ -1,4 +1,5 @@
 /** The tree of a query's filter. Plain data. */
+import type { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Circle } from '../index/geo.js';
 import type { NumberRange } from '../store/number-index.js';
 
@@ -74,7 +75,7 @@ export type QueryNode = Condition & {
 
 type Condition =
   | { readonly kind: 'all' }
-  | { readonly kind: 'keys'; readonly keys: ReadonlySet<string> }
+  | { readonly kind: 'keys'; readonly keys: TextSet }
   | { readonly kind: 'geo'; readonly field: string; readonly circle: Circle }
   | AbsenceNode
   | VectorRangeNode

@@ -6,6 +6,7 @@
  */
 
 import { latin1 } from '../../../protocol/bytes/bytes.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { VectorFieldIndex } from '../index/fields.js';
 import type { DocumentWatcher, SearchIndex } from '../index/search-index.js';
 import type { DocumentSet } from '../store/document-set.js';
@@ -165,7 +166,7 @@ export class Matches implements DocumentWatcher {
   /** The words of a match that terms of the query stand for, in the order of the query. */
   matchedWords(document: number, max: number): string[] {
     const { heap, terms } = this.scope.index.textIndex;
-    const words = new Set<string>();
+    const words = new TextSet<string>();
     for (const term of positiveTerms(this.filter)) {
       this.matcher.visitPositions(term, document, (_, word) => {
         const name = terms.nameOf(word);

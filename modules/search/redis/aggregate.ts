@@ -1,6 +1,7 @@
 /** FT.AGGREGATE in the syntax of Redis. */
 
 import type { Random } from '../../../datatypes/random.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Expression } from '../aggregate/expression.js';
 import {
   AggregateParser,
@@ -44,7 +45,7 @@ export class RedisAggregateParser extends AggregateParser {
   private readonly random: Random;
   private cursor: AggregatePlan['cursor'] = null;
   /** After a GROUPBY: the columns that it has dropped, or that were never loaded, cannot be used. */
-  private grouped: Set<string> | null = null;
+  private grouped: TextSet<string> | null = null;
   /** Whether the last SORTBY has MAX. */
   private hasMax = false;
 
@@ -193,7 +194,7 @@ export class RedisAggregateParser extends AggregateParser {
         : lowerAscii(`__generated_alias${word}${given.map(bare).join()}`);
       reducers.push({ name, reduction });
     }
-    this.grouped = new Set();
+    this.grouped = new TextSet();
     for (const name of names) this.define(name);
     const reductions = reducers.map(({ name, reduction }) => ({
       ...reduction,

@@ -1,4 +1,6 @@
 /** FT.SEARCH in the syntax of Redis. */
+
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import { fieldNamed } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { positiveTerms, type QueryNode } from '../query/filter.js';
@@ -26,7 +28,7 @@ const MAX_FILTERS = 1000;
 class SearchOptions extends RedisQueryOptions {
   hasScores = false;
   highlight: Highlight | null = null;
-  private keys: ReadonlySet<string> | null = null;
+  private keys: TextSet<string> | null = null;
   /** FILTER and GEOFILTER, in the syntax of a query. */
   private readonly filters: string[] = [];
 
@@ -41,7 +43,7 @@ class SearchOptions extends RedisQueryOptions {
     ]);
     if (words.accept('WITHSCORES')) this.hasScores = true;
     else if (words.accept('HIGHLIGHT')) this.highlight = this.readHighlight(words);
-    else if (words.accept('INKEYS')) this.keys = new Set(words.take(words.count()));
+    else if (words.accept('INKEYS')) this.keys = new TextSet(words.take(words.count()));
     else if (words.accept('INFIELDS')) this.inFields = this.readFields(words);
     else if (words.accept('FILTER')) this.readFilter(words, 2);
     else if (words.accept('GEOFILTER')) this.readFilter(words, 4);
@@ -50,7 +52,7 @@ class SearchOptions extends RedisQueryOptions {
   }
 
   private readFields(words: ArgumentReader): string[] {
-    return [...new Set(words.take(words.count()))].map(
+    return [...new TextSet(words.take(words.count()))].map(
       (name) => fieldNamed(this.index.schema, name).alias,
     );
   }
@@ -110,7 +112,7 @@ function highlighter(
   { close, fields, open }: Highlight,
 ): SearchPlan['decorate'] {
   const { analyzer, heap } = textIndex;
-  const tests = new Map<string, ((word: string) => boolean)[]>();
+  const tests = new TextMap<string, ((word: string) => boolean)[]>();
   for (const term of positiveTerms(filter)) {
     const isSearched = searchedFields(textIndex, term);
     for (const [i, { alias, identifier, isStemmed }] of textIndex.fields.entries()) {
@@ -126,7 +128,7 @@ function highlighter(
     const own = tests.get(identifier);
     if (own === undefined) return text;
     // A test stems its word, and a long text repeats most words.
-    const verdicts = new Map<string, boolean>();
+    const verdicts = new TextMap<string, boolean>();
     const pieces: string[] = [];
     let copied = 0;
     for (let start = 0, end = 0; start < text.length; start = end + 1) {

@@ -2,6 +2,7 @@
 
 import { scratchBytes } from '../../../protocol/bytes/byte-views.js';
 import { byteString, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import { isAscii, lowerAscii } from '../syntax/arguments.js';
 import { countCharacters, decoded } from './characters.js';
 import type { MatchingRules } from './matching-rules.js';
@@ -60,7 +61,7 @@ export class Analyzer {
   /** The lower case of each ASCII character, except for separators and the backslash. 0 for all other bytes. */
   private readonly plainBytes = new Uint8Array(256);
   private readonly scratch = scratchBytes(MAX_PLAIN_BYTES);
-  private readonly stopWords: ReadonlySet<string>;
+  private readonly stopWords: TextSet<string>;
   private readonly minStemSize: number;
 
   constructor({ minStemSize, punctuation, stopWords }: TextOptions, rules: MatchingRules) {
@@ -74,7 +75,7 @@ export class Analyzer {
       if (!this.isEscapable(code))
         this.plainBytes[code] = lowerAscii(String.fromCharCode(code)).charCodeAt(0);
     }
-    this.stopWords = new Set(stopWords.map(rules.foldWord));
+    this.stopWords = new TextSet(stopWords.map(rules.foldWord));
     this.minStemSize = minStemSize;
   }
 
