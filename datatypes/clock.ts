@@ -53,6 +53,8 @@ export interface Clock {
   readonly minPeriodMs?: number;
   /** How far CLOCK ADVANCE has moved the date. `elapsedMs` does not include it. @internal */
   readonly skippedMs?: number;
+  /** The same, including what CLOCK RESET has undone. @internal */
+  readonly everSkippedMs?: number;
   /** Runs `task` just before a test advances the time. Clocks that follow real time never run it. */
   beforeMove?(task: () => void): Timer;
 }
@@ -86,7 +88,7 @@ export function expiredBefore(clock: Clock): number {
 
 /** `elapsedMs` with the skipped time: for the timeouts that clients ask for. @internal */
 export function elapsedWithSkips(clock: Clock): number {
-  return clock.elapsedMs() + (clock.skippedMs ?? 0);
+  return clock.elapsedMs() + (clock.everSkippedMs ?? 0);
 }
 
 /** `now` without the skipped time: for the timeouts between servers. @internal */
@@ -110,6 +112,8 @@ export function sleep(clock: Clock, ms: number): Promise<void> {
 export class SystemClock implements Clock {
   /** @internal */
   skippedMs = 0;
+  /** @internal */
+  everSkippedMs = 0;
   /** Difference between the date and `elapsedMs`. */
   private offsetMs = timeOrigin;
   private nowMs = 0;
@@ -138,9 +142,10 @@ export class SystemClock implements Clock {
     return elapsedMs;
   }
 
-  /** Moves the date ahead of the system's, from the next `refresh` on. @internal */
+  /** Moves the date relative to the system's, from the next `refresh` on. @internal */
   skip(ms: number): void {
     this.skippedMs += ms;
+    this.everSkippedMs += Math.max(0, ms);
     this.offsetMs += ms;
   }
 

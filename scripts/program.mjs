@@ -15,6 +15,7 @@ const FOLDER = 'dist/bundle';
  * core.
  */
 const ALTERNATIVES = {
+  cli: 'server/program/cli/cli.ts',
   usage: 'server/program/usage.ts',
   shards: 'server/program/shards/shards.ts',
 };
@@ -24,6 +25,9 @@ const loadFromChunks = {
   setup({ onResolve }) {
     onResolve({ filter: /^\.\/program\/(run|usage|shards\/shards)\.js$/ }, () => ({
       path: join(process.cwd(), 'server/program/compiled.ts'),
+    }));
+    onResolve({ filter: /^\.\/program\/cli\/cli\.js$/ }, () => ({
+      path: join(process.cwd(), 'server/program/compiled-cli.ts'),
     }));
   },
 };

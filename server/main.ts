@@ -1,10 +1,11 @@
 #!/usr/bin/env node
 import { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
+import { PROGRAM_PATH } from './context/own-files.js';
 /** The program `valkey-ts`. */
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
-import { hasShards, isSwitch } from './program/switches.js';
+import { cliArguments, hasShards, isSwitch } from './program/switches.js';
 
 // By default, this signal makes Node open its debugger to all users of the machine. With this listener it ends the
 // process, as in other programs: the listener runs once, then sends the signal again.
@@ -26,6 +27,8 @@ function actOn(signal: NodeJS.Signals): void {
 }
 
 async function main(args: readonly string[]): Promise<void> {
+  const forClient = cliArguments(PROGRAM_PATH, args);
+  if (forClient !== undefined) return (await import('./program/cli/cli.js')).cli(forClient);
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
   const launch = await readLaunch();
   const outcome = hasShards(args)

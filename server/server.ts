@@ -201,6 +201,8 @@ export class Server {
 
   /** Reports a crash, and ends the process by the signal; null where the server runs inside another program. */
   crash: ((crash: Crash, signal: NodeJS.Signals) => void) | null = null;
+  /** Restarts the server after `downMs`, or rejects and leaves it running. Null in the standalone server. @internal */
+  interrupt: ((isCrash: boolean, downMs: number) => Promise<void>) | null = null;
 
   constructor(parts: ServerParts) {
     this.lifecycle = new ServerLifecycle(this, parts.process);

@@ -135,6 +135,7 @@ const LAYERS = [
   'server/project',
   'server/program/module-api.ts server/program/program-log.ts server/program/syslog.ts',
   'server/program/check',
+  'server/program/cli',
   'server/program/exec',
   'server/program/init',
   'server/program',

@@ -21,6 +21,9 @@ case ${1##*/} in
   *) exec "$@" ;;
 esac
 
+# The client gets neither the server's flags nor its user.
+[ "${2-}" != cli ] || [ -f cli ] || exec "$@"
+
 # Split into words on purpose.
 set -- "$@" ${VALKEY_EXTRA_FLAGS-}
 [ "$(id -u)" = 0 ] || exec "$@"

@@ -45,7 +45,8 @@ export function clientCapabilities(client: Client): string {
 
 /** Whole seconds from `atMs` to `nowMs`. As Valkey counts them: both are cut to seconds first. */
 export function secondsBetween(atMs: number, nowMs: number): number {
-  return Math.floor(nowMs / 1000) - Math.floor(atMs / 1000);
+  // The date may have been set back.
+  return Math.max(0, Math.floor(nowMs / 1000) - Math.floor(atMs / 1000));
 }
 
 /** The fields of a client's line that other parts of the server hold. */

@@ -50,6 +50,12 @@ export function bindHandle({ host, port }: Endpoint): BoundHandle | number | und
   return (net as unknown as WithBind)._createServerHandle?.(host, port, family, undefined, flags);
 }
 
+/** Keeps the system from assigning a closed port to another socket. @returns A function that frees it. @internal */
+export function reservePort(address: Endpoint): () => void {
+  const handle = process.versions.deno ? undefined : bindHandle(address);
+  return () => typeof handle === 'object' && handle.close();
+}
+
 /** Whether this machine has an IP address. True if the runtime cannot tell. @internal */
 export function isOwnAddress(host: string): boolean {
   const handle = bindHandle({ host, port: 0 });

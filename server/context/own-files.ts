@@ -32,6 +32,9 @@ export function ownPath(name: string): string {
 /** Whether this is the one file of `npm run executable`. */
 export const IS_EXECUTABLE = dirname(ownPath('main.js')) === resolve(process.execPath);
 
+/** The path by which the program was called: its name may make it a Sentinel or the client. */
+export const PROGRAM_PATH = IS_EXECUTABLE ? process.argv0 : (process.argv[1] ?? process.execPath);
+
 /** @throws {MissingFile} When the file cannot be read. */
 export function readOwnFile(name: string): Buffer {
   try {

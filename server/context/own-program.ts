@@ -1,10 +1,7 @@
 /** Starts this program again, whether it is a script of Node or the executable. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { ownBinary } from './own-binary.js';
-import { IS_EXECUTABLE, readOwnFile } from './own-files.js';
-
-/** The path by which the program was called: its name may make it a Sentinel. */
-export const PROGRAM_PATH = IS_EXECUTABLE ? process.argv0 : (process.argv[1] ?? process.execPath);
+import { IS_EXECUTABLE, PROGRAM_PATH, readOwnFile } from './own-files.js';
 
 /** Starts another process of the program, under the same name and with the same options of Node. */
 export function startAgain(args: readonly string[], options: SpawnOptions): ChildProcess {

@@ -37,7 +37,7 @@ const UNSAVED_LOG_PERIOD_MS = 10_000;
 export interface GateParts {
   readonly dialectCommands: Pick<DialectCommands, 'moduleHints' | 'pinnedFor' | 'unknown'>;
   readonly rules: Pick<ProductionRules, 'appliesTo' | 'refuseDisabled' | 'refuseSlots'>;
-  readonly access: Pick<Access, 'refuse'>;
+  readonly access: Pick<Access, 'refuse' | 'isLimited'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
   readonly redirects: Pick<Redirects, 'refuse' | 'beginTurn'> | null;
@@ -64,6 +64,8 @@ export interface ExclusiveSession {
 export class Gate {
   /** Set by SCRIPT DEBUG SYNC; null without one. */
   session: ExclusiveSession | null = null;
+  /** Whether local administrators may use DEBUG RESTART and CRASH-AND-RECOVER without `enable-debug-command`. @internal */
+  allowsRestarts = false;
 
   private readonly context: ServerContext;
   private readonly parts: GateParts;
@@ -91,7 +93,7 @@ export class Gate {
       return parts.dialectCommands.unknown(request) ?? unknownSubcommandOf(request);
     if (!entry.arityFits(request.argc))
       return parts.dialectCommands.unknown(request) ?? wrongArity(entry.fullName);
-    if (entry.guard !== null && !this.isAllowed(client, entry.guard)) {
+    if (entry.guard !== null && !this.isAllowed(client, entry.guard, request)) {
       return commandNotAllowed(entry.guard);
     }
     if (entry.isNoMulti && client.transaction?.isOpen) return notInTransaction(entry.fullName);
@@ -204,7 +206,13 @@ export class Gate {
   }
 
   /** Whether the setting that guards a command lets this client run it. */
-  private isAllowed(client: Client, guard: 'debug' | 'module'): boolean {
+  private isAllowed(client: Client, guard: 'debug' | 'module', request: Request): boolean {
+    if (
+      guard === 'debug' &&
+      this.allowsRestarts &&
+      hasWord(request, 1, 'restart', 'crash-and-recover')
+    )
+      return isLocal(client) && !this.parts.access.isLimited(client);
     const { enableDebugCommand, enableModuleCommand } = this.context.config.values;
     const setting = guard === 'debug' ? enableDebugCommand : enableModuleCommand;
     return setting === 'local' ? isLocal(client) : setting === 'yes';
@@ -224,10 +232,15 @@ export class Gate {
 
 /** Cross-protocol scripting: no command is named `POST` or `Host:`, but lines of an HTTP request begin so. */
 function isHttp(request: Request): boolean {
-  const start = request.starts[0] as number;
-  const end = request.ends[0] as number;
-  return (
-    equalsIgnoreCase(request.bytes, start, end, 'post') ||
-    equalsIgnoreCase(request.bytes, start, end, 'host:')
+  return hasWord(request, 0, 'post', 'host:');
+}
+
+function hasWord(
+  { bytes, ends, starts }: Request,
+  i: number,
+  ...words: readonly string[]
+): boolean {
+  return words.some((word) =>
+    equalsIgnoreCase(bytes, starts[i] as number, ends[i] as number, word),
   );
 }

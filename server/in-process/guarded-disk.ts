@@ -13,6 +13,8 @@ const MAX_COPIES = 10;
 export class GuardedDisk extends SystemDisk {
   /** For each watched path, the versions that this server has loaded or written. A rename in progress adds a second. */
   private readonly known = new Map<string, readonly string[]>();
+  /** The path of `watchSaves`, and the version that this server last saved there. */
+  private readonly saved: { path: string; version?: string } = { path: '' };
   private readonly copies: string[] = [];
   private readonly warn: (message: string) => void;
 
@@ -32,6 +34,22 @@ export class GuardedDisk extends SystemDisk {
     return version !== '' && this.known.get(path)?.includes(version) === false;
   }
 
+  /** For a file in a directory that servers share on purpose. It gets no copies. */
+  watchSaves(path: string): void {
+    this.saved.path = path;
+  }
+
+  /** Whether that file is one that this server has saved. Warns if it was, and no longer is. */
+  hasOwnSave(): boolean {
+    const { path, version } = this.saved;
+    if (version === versionOf(path)) return true;
+    if (version !== undefined)
+      this.warn(
+        `The server starts empty, because ${path} was replaced or removed since it was saved. Set dir and save to give each server its own files.`,
+      );
+    return false;
+  }
+
   override rename(from: string, to: string): void {
     this.beforeRename(from, to);
     super.rename(from, to);
@@ -43,6 +61,7 @@ export class GuardedDisk extends SystemDisk {
   }
 
   private beforeRename(from: string, to: string): void {
+    if (to === this.saved.path) this.saved.version = versionOf(from);
     if (!this.known.has(to)) return;
     if (this.isForeign(to)) this.keep(to);
     this.known.set(to, [versionOf(to), versionOf(from)]);

@@ -1,7 +1,11 @@
 /** Starts, restarts and stops the engines of one in-process server. */
+
+import type { Clock } from '../../datatypes/clock.js';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
 import { TimersClock } from '../../datatypes/timers-clock.js';
 import { ownError, withOwnErrors } from '../../protocol/own-error.js';
+import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
+import { reservePort } from '../context/listen.js';
 import { persists } from '../persistence/scratch-file.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { reportServer } from '../redirect/run-directory.js';
@@ -41,6 +45,9 @@ interface Owner {
   rejoin(): Promise<void>;
 }
 
+/** What the next engine starts with: all data, what the files have, or nothing. */
+type KeptData = 'all' | 'files' | 'none';
+
 /** @internal */
 export class Lifetime {
   readonly warnings = new Warnings();
@@ -49,6 +56,13 @@ export class Lifetime {
   /** Whether the engine of a restart is being filled, which no client may see. */
   isRestarting = false;
   pendingRestarts = 0;
+  /** Times the outages of DEBUG RESTART. */
+  outageClock: Clock;
+  /** Called for each engine of a restart, before it serves a request. */
+  readonly afterRestart: (() => unknown)[] = [];
+  /** Called when an outage begins and when it ends, unless the server fails to return. */
+  onOutage = (_isDown: boolean): void => {};
+  private endDelay = (): void => {};
   private readonly owner: Owner;
   private readonly setup: LifetimeSetup;
   private readonly disk = new GuardedDisk((message) => this.warnings.urgent(message));
@@ -62,6 +76,7 @@ export class Lifetime {
   constructor(owner: Owner, setup: LifetimeSetup) {
     this.owner = owner;
     this.setup = setup;
+    this.outageClock = setup.clock;
     this.member = setup.network.join();
     this.warnings.report = (message, isUrgent) => this.warn(message, isUrgent);
     this.run = this.newRun();
@@ -81,6 +96,8 @@ export class Lifetime {
     const seed = setup.seed === undefined ? undefined : setup.seed + shift;
     const exit = (code: number) => this.exit(code);
     const run = withOwnErrors(() => new EngineRun(setup, { disk, log, member, seed, exit }));
+    run.engine.interrupt = (isCrash, downMs) => this.interrupt(run, isCrash, downMs);
+    run.engine.gate.allowsRestarts = !setup.plan.parameters.includes('enable-debug-command');
     reportServer(currentRun(), run.engine.context.rejections);
     this.outliveFile();
     this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
@@ -93,6 +110,7 @@ export class Lifetime {
     const { cluster, context, primaryLink, rdbSave } = run.engine;
     for (const text of ignoredSettings(run.engine, hasFiles)) this.warn(text, true);
     if (hasFiles && !setup.sharesDir) this.disk.watch(rdbSave.path);
+    else this.disk.watchSaves(rdbSave.path);
     if (hasFiles && cluster === null)
       for (const text of unloadedData(context.config, null)) this.warnings.urgent(text);
     return this.start(hasFiles, fill, () => primaryLink.start());
@@ -118,8 +136,62 @@ export class Lifetime {
     if (opening !== null) await opening;
     if (this.hasFiles) run.storage.own();
     join();
+    if (this.afterRestart.length > 0) await Promise.all(this.afterRestart.map((task) => task()));
     if (openingRest !== undefined) await openingRest;
     if (web.isConfigured) await web.openConfigured();
+  }
+
+  /** Runs a task now, and again for each engine of a restart. */
+  forEachEngine<T>(task: () => T): T {
+    this.afterRestart.push(task);
+    return task();
+  }
+
+  /** DEBUG RESTART and CRASH-AND-RECOVER. @throws {Error} When the server keeps running. */
+  private async interrupt(run: EngineRun, isCrash: boolean, downMs: number): Promise<void> {
+    // The command must end first.
+    await Promise.resolve();
+    if (run.engine.clients.isClosed) return;
+    if (this.pendingRestarts > 0)
+      throw new Error('Cannot restart the server: it is still starting');
+    if (!isCrash) checkFit('restart the server', needsOf(run.engine), run.capacity);
+    this.pendingRestarts++;
+    this.lastRestart = this.runOutage(isCrash, downMs)
+      .catch(({ message }: Error) => this.warnings.urgent(`The restart has failed: ${message}`))
+      .finally(() => this.pendingRestarts--);
+  }
+
+  private async runOutage(isCrash: boolean, downMs: number): Promise<void> {
+    const { lastClose, owner, run } = this;
+    const delay = new Promise<void>((resolve) => {
+      this.endDelay = resolve;
+    });
+    const timer = downMs > 0 ? this.outageClock.after(downMs, this.endDelay) : null;
+    this.onOutage(true);
+    const stopped = this.stop();
+    if (isCrash) run.storage.endRestart(false);
+    await stopped;
+    const reserved = owner.ports.bound
+      .filter(({ host }) => host === LOOPBACK_ADDRESS)
+      .map(reservePort);
+    try {
+      run.storage.endRestart(true);
+    } catch (error) {
+      // The next engine gets the data from memory.
+      this.warnings.urgent((error as Error).message);
+    }
+    if (timer !== null) await delay;
+    timer?.cancel();
+    for (const free of reserved) free();
+    if (lastClose === this.lastClose)
+      await this.startAnew(isCrash ? 'files' : 'all', owner.saveRole());
+    this.onOutage(false);
+  }
+
+  /** Shortens an outage, and resolves when no restart is in progress. */
+  async endOutage(): Promise<void> {
+    this.endDelay();
+    if (this.pendingRestarts > 0) await this.lastRestart;
   }
 
   /** Restarts follow each other. */
@@ -130,8 +202,9 @@ export class Lifetime {
       if (keepsData) checkFit('restart the server', needsOf(engine), capacity);
       await this.stop();
       this.checkWanted(lastClose);
-      await this.startAnew(keepsData, owner.saveRole());
+      await this.startAnew(keepsData ? 'all' : 'none', owner.saveRole());
     };
+    this.endDelay();
     const restarted = this.pendingRestarts++ === 0 ? restart() : this.lastRestart.then(restart);
     const rejoined = restarted.finally(() => this.pendingRestarts--).then(() => owner.rejoin());
     this.lastRestart = rejoined.catch(() => {});
@@ -142,10 +215,13 @@ export class Lifetime {
    * Replaces the engine, which has stopped. If the next one fails before it serves, this one stays, closed: a later restart
    * finds its data and its role.
    */
-  async startAnew(keepsData = false, restoreRole = () => {}): Promise<void> {
+  async startAnew(kept: KeptData = 'none', restoreRole = () => {}): Promise<void> {
     const { lastClose, owner, run: previous } = this;
     const { context, primaryStream } = previous.engine;
     const { appendonly } = this.setup.plan.config.values;
+    const keepsData = kept === 'all';
+    const ownsDirectory = this.hasFiles && !this.setup.sharesDir;
+    const recovers = kept === 'files' && (ownsDirectory || this.disk.hasOwnSave());
     // After an unfinished load or full sync, only the files have a whole dataset.
     const isWhole = !context.dataset.isLoading && !context.dataset.isDropped;
     const isInMemory = keepsData && isWhole && !(appendonly && context.config.values.appendonly);
@@ -158,7 +234,7 @@ export class Lifetime {
       const { engine } = this.run;
       const fill = () => {
         if (snapshot !== null) restore(engine, snapshot, { expiry: 'unchanged' });
-        else if (!keepsData) flush(engine);
+        else if (kept === 'none') flush(engine);
       };
       const join = () => {
         fallback = null;
@@ -173,7 +249,11 @@ export class Lifetime {
       owner.equip(engine);
       // Keys must not expire before the server has its role, and can tell its replicas.
       engine.expiryPolicy.hold('restart', true);
-      await this.start(appendonly || (keepsData && !isWhole && this.hasFiles), fill, join);
+      await this.start(
+        appendonly || recovers || (keepsData && !isWhole && this.hasFiles),
+        fill,
+        join,
+      );
       this.checkWanted(lastClose);
     } catch (error) {
       if (fallback !== null) await this.returnTo(previous);
@@ -201,6 +281,7 @@ export class Lifetime {
     // Callers pass this method to hooks and events, whose arguments are not options.
     const save = options?.save !== false;
     this.lastClose = { save };
+    this.endDelay();
     if (save && storage.mustSave) await storage.saveAndStop();
     storage.endRestart(save);
     this.outliveFile();

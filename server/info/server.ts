@@ -3,8 +3,7 @@
 import os from 'node:os';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { secondsBetween } from '../clients/description.js';
-import { IS_EXECUTABLE } from '../context/own-files.js';
-import { PROGRAM_PATH } from '../context/own-program.js';
+import { IS_EXECUTABLE, PROGRAM_PATH } from '../context/own-files.js';
 import { BUILD, COMMIT, PACKAGE_VERSION } from '../context/version.js';
 import type { Server } from '../server.js';
 import { type InfoSection, joined } from './section.js';

@@ -56,6 +56,8 @@ export class Listener {
   followsSettings = false;
   /** If set, the error for a CONFIG SET that would change those settings. @internal */
   fixedBy: string | undefined;
+  /** Called when CONFIG SET has changed `tcpSockets`. @internal */
+  onRebound = (): void => {};
 
   private readonly context: ServerContext;
   readonly connections: Connections;

@@ -84,6 +84,7 @@ function rebind(
     }
   }
   void listener.threads?.listen();
+  listener.onRebound();
   return true;
 }
 

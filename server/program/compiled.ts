@@ -1,4 +1,4 @@
-/** In the package and the executable, stands in for the three files that main.ts loads: each is in chunks of its own. */
+/** In the package and the executable, stands in for three of the files that main.ts loads: each is in chunks of its own. */
 import { Chunks } from './chunks.js';
 import type { Launch } from './launch.js';
 import type { Outcome } from './run.js';

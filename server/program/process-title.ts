@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import type { Config } from '../config/config.js';
 import { BAD_TITLE_TEMPLATE, fillTitle } from '../config/parameters/checks.js';
-import { PROGRAM_PATH } from '../context/own-program.js';
+import { PROGRAM_PATH } from '../context/own-files.js';
 
 /** The sources of the template's variables. */
 export interface TitleParts {

@@ -26,15 +26,17 @@ import {
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
 import { StartRefused, StartupFailure } from '../context/failures.js';
-import { PROGRAM_PATH } from '../context/own-program.js';
+import { PROGRAM_PATH } from '../context/own-files.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
 import { importModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
+import { realPath } from '../redirect/address.js';
 import { runNamedIn } from '../redirect/node-options.js';
 import { reportServer } from '../redirect/run-directory.js';
+import { announceServer } from '../redirect/started-servers.js';
 import { Server } from '../server.js';
 import { unloadedData } from '../startup/nodes.js';
 import { applyPlan, type StartupPlan } from '../startup/plan.js';
@@ -298,10 +300,24 @@ function isMadeSentinel(
   }
 }
 
+/** Under `valkey-ts exec`, lets requests pass its guard. @returns A function to call when the sockets are open. */
+function announceToExec({ context: { config }, listener }: Server): (() => void) | undefined {
+  const run = runNamedIn(process.env.NODE_OPTIONS);
+  if (run === undefined) return undefined;
+  const list = announceServer(run);
+  const { unixsocket } = config.values;
+  const paths = unixsocket === '' ? [] : [filePath(config.values, unixsocket)];
+  listener.onRebound = () =>
+    list([...listener.tcpSockets, ...paths.map((path) => ({ host: realPath(path), port: 0 }))]);
+  return listener.onRebound;
+}
+
 /** @returns The result of `openPorts`. */
 async function openAllPorts(server: Server): Promise<string[]> {
   const { config, log } = server.context;
+  const announce = announceToExec(server);
   const kinds = await openPorts(server.context, server.listener);
+  announce?.();
   if (config.values.httpPort !== 0) await openHttpPort(server);
   else if (config.values.restToken.length > 0) {
     log.warning('rest-token is set, but the REST API needs http-port too');

@@ -23,6 +23,17 @@ export function isInit(args: readonly string[]): boolean {
   return args[0] === 'init' && !isConfigFile('init');
 }
 
+/** The arguments for the client, or undefined if it is not wanted. Unlike `cli`, `--cli` cannot name a configuration file. */
+export function cliArguments(
+  program: string,
+  args: readonly string[],
+): readonly string[] | undefined {
+  if (/(^|[\\/])(valkey|redis)-cli(\.\w+)?$/.test(program)) return args;
+  return args[0] === '--cli' || (args[0] === 'cli' && !isConfigFile('cli'))
+    ? args.slice(1)
+    : undefined;
+}
+
 function isConfigFile(name: string): boolean {
   return statSync(name, { throwIfNoEntry: false })?.isDirectory() === false;
 }

@@ -35,6 +35,9 @@ Run a command, such as a test suite, with a temporary server (see docs/exec.md):
   exec [server options] -- command [argument ...]
   init [file]   configure exec from a Compose file or a GitHub workflow (see docs/init.md)
 
+Send commands to any Valkey or Redis (see docs/cli.md):
+  cli [options] [command [argument ...]]
+
 Check and repair files (see docs/persistence.md):
   --check-rdb file                                  check an RDB file
   --check-aof manifest                              check an append-only file (AOF)
@@ -117,7 +120,7 @@ function portToPing(
     take('-s', '-u', '--unixsocket') !== undefined
   ) {
     fail(
-      '--ping checks only a port of this machine. Use valkey-cli for another host, a URL or a Unix socket',
+      '--ping checks only a port of this machine. Use valkey-ts cli for another host, a URL or a Unix socket',
     );
   }
   // They are not printed, because they may include a password.

@@ -59,6 +59,14 @@ export interface ProjectFile {
   readonly allow: readonly string[];
   /** Whether `exec` opens real sockets at the local addresses. */
   readonly listen?: boolean;
+  /** Whether `exec` puts `redis-cli` and `redis-server` on `PATH`. */
+  readonly programs?: boolean;
+}
+
+interface FileKeys extends Pick<ProjectFile, 'listen' | 'programs'> {
+  readonly servers?: unknown[];
+  readonly allow?: unknown[];
+  readonly defaults?: boolean;
 }
 
 const FILE_KEYS = {
@@ -66,6 +74,7 @@ const FILE_KEYS = {
   servers: AN_ARRAY,
   allow: AN_ARRAY,
   listen: TRUE_OR_FALSE,
+  programs: TRUE_OR_FALSE,
   defaults: TRUE_OR_FALSE,
 };
 const SERVER_KEYS = {
@@ -182,8 +191,7 @@ function readProjectFile(
     check(action, `${name}.quorum`, wholeNumber(1, sentinelCount(addresses)), given.quorum ?? 1);
     return { ...given, name: given.name as string, addresses };
   };
-  const file: { servers?: unknown[]; allow?: unknown[]; listen?: boolean; defaults?: boolean } =
-    checkKeys('', parseJson(path), FILE_KEYS);
+  const file: FileKeys = checkKeys('', parseJson(path), FILE_KEYS);
   const servers = (file.servers?.length ? file.servers : [{}]).map((server, i) => {
     const name = `servers[${i}]`;
     const { addresses, listenIfFree, sentinel, ...options } = checkKeys(name, server, SERVER_KEYS);
@@ -216,7 +224,12 @@ function readProjectFile(
     check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
   }
   if (file.defaults) Object.assign(servers[0] as DescribedServer, { implied: unclaimed });
-  return { servers, allow, ...(file.listen && { listen: true }) };
+  return {
+    servers,
+    allow,
+    ...(file.listen && { listen: true }),
+    ...(file.programs && { programs: true }),
+  };
 }
 
 function parseJson(path: string): unknown {

@@ -71,6 +71,8 @@ export interface Outside {
   ): void;
   /** Called before a connection is routed. The preload of an earlier version does not have it. */
   isolate?(): void;
+  /** The address of the first test server, if a request to this one would be rejected. @internal */
+  substituteFor?(address: Address): Address | undefined;
   /** Called for each socket that is about to use the network. */
   watch(socket: Socket, address: Address): void;
   readonly routes: Routes | null;

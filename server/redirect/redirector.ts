@@ -30,8 +30,9 @@ import {
   rejectsUnknownAddresses,
   verdictOn,
 } from './routing.js';
-import { appendEvent } from './run-directory.js';
+import { appendEvent, isMarkedDown } from './run-directory.js';
 import { linkSocket } from './socket-link.js';
+import { startedAddresses } from './started-servers.js';
 import { addressesIn } from './variables.js';
 import { requestServers } from './worker-servers.js';
 
@@ -89,12 +90,25 @@ export class Redirector implements Outside {
     return routedPort(this.routes?.ports ?? [], address);
   }
 
+  substituteFor(address: Address): Address | undefined {
+    const port = this.routes?.ports[0]?.to;
+    if (port === undefined || this.portAt(address) !== undefined) return undefined;
+    return verdictOn(address, [], this.rules()) === 'reject'
+      ? { host: LOOPBACK_ADDRESS, port }
+      : undefined;
+  }
+
   link(
     socket: Socket,
     address: Address,
     listener: ConnectListener,
     dial: (to: Address) => void,
   ): void {
+    const { hasPrograms, run } = this.routes ?? {};
+    const isAtAddress = (one: Address) => one.port !== 0 && addressKey(one) === addressKey(address);
+    const started = hasPrograms && startedAddresses(run).find(isAtAddress);
+    if (started)
+      return dial({ ...started, host: started.host.replace(/^0\.0\.0\.0$/, LOOPBACK_ADDRESS) });
     const to = { host: LOOPBACK_ADDRESS, port: this.portAt(address) as number };
     const isServed = to.port !== NO_SERVER_PORT;
     if (this.isVitestItself()) {
@@ -102,9 +116,11 @@ export class Redirector implements Outside {
         appendEvent(this.routes?.run, { kind: 'vitest-connected', localPort: socket.localPort });
       socket.prependOnceListener('connect', report);
     }
-    if (isServed && !('encrypted' in socket)) return dial(to);
+    const isDown = isMarkedDown(run, to.port);
+    if (isServed && !isDown && !('encrypted' in socket)) return dial(to);
     // The server has no certificate for the address, so a TLS socket is linked to a plain one.
     const open = () => {
+      if (isDown) throw connectError('ECONNREFUSED', address);
       if (isServed) return connect({ ...to, noDelay: true });
       const reason =
         this.routes === LOST_ROUTES
@@ -139,6 +155,7 @@ export class Redirector implements Outside {
       preset: addressGuard.activePreset,
       listening: addressGuard.listeningKeys(since),
       inVariables: keysInVariables(),
+      started: () => startedAddresses(this.routes?.run).map(addressKey),
     };
   }
 

@@ -21,6 +21,8 @@ export interface Routes {
   readonly testWorker?: string | undefined;
   /** Under `valkey-ts exec`: its run directory. */
   readonly run?: string | undefined;
+  /** With `--programs`: a server that the command starts at a routed address takes that address over. */
+  readonly hasPrograms?: boolean | undefined;
   /** With `--listen`: the addresses that reach the server without redirection, by `addressKey`. */
   readonly listening?: readonly string[] | undefined;
   /** The IP addresses that the names of a cluster's nodes resolve to, by `hostKey`: see cluster-names.ts. */

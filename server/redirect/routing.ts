@@ -34,6 +34,8 @@ export interface RequestRules {
   readonly listening: readonly string[];
   /** The addresses in `REDIS_URL` and the other variables, by `addressKey`. */
   readonly inVariables: readonly string[];
+  /** Returns the addresses of the standalone servers that were started under `exec`, by `addressKey`. */
+  readonly started?: () => readonly string[];
 }
 
 export function rejectsUnknownAddresses({ preset, routes }: RequestRules): boolean {
@@ -59,7 +61,8 @@ export function verdictOn(
     addressKey({ ...address, host }),
     `${hostKey(host)}:*`,
   ]);
-  if (allowedBy(rules).some((key) => keys.includes(key))) return 'allow';
+  const isIt = (key: string) => keys.includes(key);
+  if (allowedBy(rules).some(isIt) || rules.started?.().some(isIt)) return 'allow';
   // A preset would serve this address, but that of the ancestor does not know it.
   const isMeantForAncestor =
     rules.preset === null && rules.inVariables.includes(addressKey(address));

@@ -3,7 +3,7 @@
  * Unlike a socket, a file can be used synchronously: in a preload, and just before a process exits.
  */
 
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import type { CountedRejection, Rejections } from '../context/rejections.js';
 import { realPath } from './address.js';
@@ -59,6 +59,17 @@ export function readEvents(run: string): RunEvent[] {
       return []; // The last line is empty or incomplete.
     }
   });
+}
+
+/** While a server restarts, another process could take its port. The mark keeps Node clients away from that. */
+export function markDown(run: string, port: number, isDown: boolean): void {
+  const path = join(run, `down-${port}`);
+  if (!isDown) rmSync(path, { force: true });
+  else if (hasFile(run)) writeFileSync(path, '');
+}
+
+export function isMarkedDown(run: string | undefined, port: number): boolean {
+  return run !== undefined && hasFile(join(run, `down-${port}`));
 }
 
 /** The directory of the `node` wrapper, which restores the preload after a shell has replaced `NODE_OPTIONS`. */

@@ -24,9 +24,11 @@ import { connectSecure } from '../helpers/tls-server.js';
 import { until } from '../helpers/until.js';
 import { connect } from '../helpers/wire.js';
 
-/** The tests of the program that run again with the executable. Only the full run has more than the first. */
+/** The tests of the program that run again with the executable. Only the full run has more than the first two. */
 const PROGRAM_TESTS = [
   'server/program/main',
+  'server/program/exec-programs',
+  'server/program/cli',
   'server/program/exec',
   'server/program/shards',
   'server/program/daemonize',
@@ -152,7 +154,7 @@ t.test('Its exec command redirects the connections of Node', { skip }, async (t)
   t.strictSame({ code, stdout }, { code: 0, stdout: '+PONG\n' });
 });
 
-for (const name of IS_FULL_RUN ? PROGRAM_TESTS : PROGRAM_TESTS.slice(0, 1)) {
+for (const name of IS_FULL_RUN ? PROGRAM_TESTS : PROGRAM_TESTS.slice(0, 2)) {
   t.test(`The tests of ${name} pass with it`, { skip }, async (t) => {
     const variables = ['TAP_TIMEOUT=600', `VALKEY_TS_EXECUTABLE=${executable}`];
     const output = run(

@@ -196,6 +196,9 @@ t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
     t.equal(existsSync(join(project, '.pnp.cjs')), name === 'yarn');
     checkLibrary(t, project, tool, ...(name === 'yarn' ? ['node'] : ['exec', 'node']));
     t.matchStrict(run(project, tool, 'valkey-ts', '--version'), VERSION);
+    const command = 'valkey-ts exec --programs -- sh -c'.split(' ');
+    const script = 'redis-cli -u $REDIS_URL ping';
+    t.equal(run(project, tool, ...(name === 'pnpm' ? ['exec'] : []), ...command, script), 'PONG\n');
   }
 });
 

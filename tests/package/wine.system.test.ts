@@ -37,6 +37,16 @@ t.test('Under Wine', { skip }, async (t) => {
     checkSmoke(t, 'win32', [...WINE, node], env),
   );
 
+  await t.test('exec --programs provides redis-cli', async (t) => {
+    const words = [
+      ...WINE,
+      node,
+      inWine(join(ROOT, 'dist/bundle/main.js')),
+      ...'exec --programs -- redis-cli ping'.split(' '),
+    ];
+    t.match(await outputOf(emptyProject(t), words, env), /^PONG$/m);
+  });
+
   await t.test('the script of `npm start` runs in cmd.exe', async (t) => {
     const folder = emptyProject(t);
     symlinkSync(join(ROOT, 'dist'), join(folder, 'dist'));

@@ -39,6 +39,7 @@ import { DEBUG_HELP } from './help.js';
 import { debugListpack, debugQuicklist, setPackedThreshold } from './lists.js';
 import { replyTestValue } from './protocol.js';
 import { reload } from './reload.js';
+import { restart } from './restart.js';
 import { stopSlotMigrations } from './slot-migration.js';
 import { isOn } from './switch.js';
 import { describeQuicklist, describeTable, setTableShrinking, valueTableStats } from './values.js';
@@ -62,6 +63,7 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['clusterlink', subcommand(3, 3, closeLinks)],
   ['client-enforce-reply-list', subcommand(1, 1, setEnforceReplyList)],
   ['config-rewrite-force-all', subcommand(0, 0, rewriteWholeConfig)],
+  ['crash-and-recover', subcommand(0, 1, restart)],
   ['delay-rdb-client-free-seconds', subcommand(1, 1, setClaimTime)],
   ['dict-resizing', subcommand(1, 1, setTableShrinking)],
   ['digest', subcommand(0, 0, digest)],
@@ -89,6 +91,7 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['reload', subcommand(0, Number.POSITIVE_INFINITY, reload)],
   ['replicate', subcommand(1, Number.POSITIVE_INFINITY, replicate)],
   ['replybuffer', subcommand(2, 2, replyBuffer)],
+  ['restart', subcommand(0, 1, restart)],
   ['sdslen', subcommand(1, 1, stringLengths)],
   ['segfault', subcommand(0, 0, segfault)],
   ['set-active-expire', subcommand(1, 1, setActiveExpire)],
@@ -98,16 +101,8 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['slotmigration', subcommand(2, 2, stopSlotMigrations)],
 ]);
 
-/** Subcommands that this server lacks: they restart the process, leak memory or inspect the C allocator. */
-const NOT_SUPPORTED = new Set([
-  'crash-and-recover',
-  'leak',
-  'mallctl',
-  'mallctl-str',
-  'oom',
-  'restart',
-  'structsize',
-]);
+/** Subcommands that this server lacks: they leak memory or inspect the C allocator. */
+const NOT_SUPPORTED = new Set(['leak', 'mallctl', 'mallctl-str', 'oom', 'structsize']);
 
 function help(call: ServerCall): void {
   replyHelp(call, 'DEBUG', DEBUG_HELP);

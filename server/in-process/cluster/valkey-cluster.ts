@@ -160,6 +160,7 @@ export class ValkeyCluster<C extends Clock = Clock> {
     const { isAsAtStart } = this;
     for (const node of this.members) if (!node.isClosed) node.resetState(options);
     if (isAsAtStart) return this.loadInitialData();
+    for (const node of this.members) if (node.isClosed) await node.lifetime.endOutage();
     await Promise.all(this.members.map((node) => node.lifetime.stop()));
     await Promise.all(this.members.map((node) => node.lifetime.startAnew()));
     await this.begin();

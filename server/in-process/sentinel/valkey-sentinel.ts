@@ -175,8 +175,10 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
         if (other.setup.replicaOf === primary) servers.add(other);
     }
     for (const sentinel of peers) sentinel.engine.sentinel?.stop();
-    for (const server of [...servers, ...peers])
+    for (const server of [...servers, ...peers]) {
+      if (server.isClosed) await server.lifetime.endOutage();
       if (server.isClosed) await server.lifetime.startAnew();
+    }
     for (const server of servers) server.reset(options);
     for (const sentinel of peers) sentinel.resetState(options);
     const replicas = [...servers].filter(({ setup }) => setup.replicaOf !== undefined);

@@ -21,8 +21,9 @@ export interface ExecArguments extends LoadedConfiguration {
   /** `--strict`. */
   readonly failsOnRejections: boolean;
   readonly isolates: boolean;
-  /** Undefined if `valkey-ts.config.json` decides. */
+  /** These two are undefined if `valkey-ts.config.json` decides. */
   readonly listen: boolean | undefined;
+  readonly programs: boolean | undefined;
 }
 
 /** Settings of the server that are not parameters. */
@@ -66,6 +67,8 @@ export function readArguments(args: readonly string[]): ExecArguments {
     .option('--port <number>', 'TCP port on 127.0.0.1 (default: a free one)')
     .option('--listen', 'open real sockets at the served addresses (default: localhost:6379)')
     .option('--no-listen', 'override "listen" in valkey-ts.config.json')
+    .option('--programs', 'add redis-cli, redis-server and their valkey- names to the end of PATH')
+    .option('--no-programs', 'override "programs" in valkey-ts.config.json')
     .option('--isolate', 'give each Node test worker its own copy of the server')
     .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
     .helpOption('-h, --help', 'print this help and exit')
@@ -78,11 +81,12 @@ export function readArguments(args: readonly string[]): ExecArguments {
     options,
   } = splitArguments(args);
   program.parse(options, { from: 'user' });
-  const { dir, isolate, listen, port, strict } = program.opts<{
+  const { dir, isolate, listen, port, programs, strict } = program.opts<{
     dir?: string;
     isolate?: true;
     listen?: boolean;
     port?: string;
+    programs?: boolean;
     strict?: true;
   }>();
   const reject = (what: string) => program.error(`error: exec does not support ${what}`);
@@ -107,6 +111,7 @@ export function readArguments(args: readonly string[]): ExecArguments {
     failsOnRejections: Boolean(strict),
     isolates: Boolean(isolate),
     listen,
+    programs,
   };
 }
 

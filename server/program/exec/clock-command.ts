@@ -1,7 +1,7 @@
 /**
- * `CLOCK ADVANCE`, which only the servers of `valkey-ts exec` have.
+ * `CLOCK ADVANCE` and `CLOCK RESET`, which only the servers of `valkey-ts exec` have.
  *
- * It moves the date and the timeouts of clients, but not `Clock.elapsedMs`. Servers measure each other's heartbeats by
+ * A jump moves the date and the timeouts of clients, but not `Clock.elapsedMs`. Servers measure each other's heartbeats by
  * that, so they cannot take a jump for a failure.
  */
 import { ManualClock, SystemClock } from '../../../datatypes/clock.js';
@@ -25,7 +25,7 @@ const KEEPS_DATA = refusal(
   'ERR',
   'CLOCK ADVANCE is not allowed with --dir, because it would expire stored data',
 );
-const CANNOT_WAIT = refusal('ERR', 'CLOCK ADVANCE is not allowed on a connection that cannot wait');
+const CANNOT_WAIT = refusal('ERR', 'CLOCK is not allowed on a connection that cannot wait');
 
 /** @param timeline - The servers that move together; null if this one keeps its data. */
 export function addClockCommand(
@@ -53,13 +53,18 @@ export function addClockCommand(
       if (ms < 0) throw NEGATIVE;
       if (call.clock.now() + ms >= LAST_DATE_MS) throw TOO_FAR;
       if (timeline === null) throw KEEPS_DATA;
-      if (!call.mayBlock) throw CANNOT_WAIT;
-      const { blockedClients, context } = call.server;
-      const finish = blockedClients.blockUntilAnswered(call);
-      void skipTime(timeline, ms).then(() =>
-        context.background.run(() => finish((reply) => reply.ok())),
-      );
+      replyAfter(call, () => skipTime(timeline, ms));
     },
+  );
+  const reset = command(
+    {
+      ...spec,
+      name: 'clock|reset',
+      arity: 2,
+      flags: ['no_multi', 'noscript', 'stale'],
+      summary: 'Returns to real time. Stored timestamps do not change.',
+    },
+    (call: ServerCall) => replyAfter(call, () => resetTime(timeline ?? [])),
   );
   const help = command(
     {
@@ -70,12 +75,44 @@ export function addClockCommand(
       complexity: 'O(1)',
       summary: 'Lists the subcommands of CLOCK.',
     },
-    (call) => replyHelp(call, 'CLOCK', ['ADVANCE <milliseconds>', `    ${advance.spec.summary}`]),
+    (call) =>
+      replyHelp(call, 'CLOCK', [
+        'ADVANCE <milliseconds>',
+        `    ${advance.spec.summary}`,
+        'RESET',
+        `    ${reset.spec.summary}`,
+      ]),
   );
   const summary = 'Controls the time of a test server.';
   commands.add(
-    container({ ...spec, name: 'clock', arity: -2, flags: [], summary }, [advance, help]),
+    container({ ...spec, name: 'clock', arity: -2, flags: [], summary }, [advance, reset, help]),
   );
+}
+
+function replyAfter(call: ServerCall, work: () => Promise<void>): void {
+  if (!call.mayBlock) throw CANNOT_WAIT;
+  const { blockedClients, clients, context } = call.server;
+  const finish = blockedClients.blockUntilAnswered(call);
+  void work().then(
+    () => clients.isClosed || context.background.run(() => finish((reply) => reply.ok())),
+  );
+}
+
+async function resetTime(timeline: readonly ValkeyServer[]): Promise<void> {
+  // Keys that have expired must not reappear.
+  await skipTime(timeline, 0);
+  for (const { clock, engine } of timeline) {
+    const { clients, context, rdbSave } = engine;
+    if (clock instanceof ManualClock) clock.reset();
+    if (clock instanceof SystemClock) clock.skip(-clock.skippedMs);
+    // A script must keep the date at which it began.
+    if (context.busy === null) clock.refresh();
+    const nowMs = Math.floor(clock.nowMicros() / 1000);
+    // Timeouts and save points would otherwise wait for the skipped time again.
+    rdbSave.lastSavedAtMs = Math.min(rdbSave.lastSavedAtMs, nowMs);
+    for (const { stats } of clients.values())
+      stats.lastInteractionAtMs = Math.min(stats.lastInteractionAtMs, nowMs);
+  }
 }
 
 async function skipTime(timeline: readonly ValkeyServer[], givenMs: number): Promise<void> {

@@ -8,6 +8,7 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
+import { reservePort } from '../../context/listen.js';
 import type { ValkeyServer } from '../../index.js';
 import type { SocketTransport } from '../../network/socket-transport.js';
 import {
@@ -65,18 +66,26 @@ export async function withClusterNames(
 
 /** @param announced - What the clients of the new port are told, by the port of each node. */
 async function openPort(
-  { engine, stopped }: ValkeyServer,
+  node: ValkeyServer,
   announced: ReadonlyMap<number, Address>,
 ): Promise<number> {
-  const { clients, context, listener } = engine;
   const address = { host: LOOPBACK_ADDRESS, port: 0 };
-  const server = context.network.listen(address, listener.backlog, (socket) => {
-    listener.connections.accept(socket, '');
-    for (const client of clients.values())
-      if ((client.transport as SocketTransport | null)?.socket === socket)
-        client.nodeAddresses = announced;
+  let freePort = (): void => {};
+  await node.lifetime.forEachEngine(async () => {
+    const { clients, context, listener } = node.engine;
+    freePort();
+    const server = context.network.listen(address, listener.backlog, (socket) => {
+      listener.connections.accept(socket, '');
+      for (const client of clients.values())
+        if ((client.transport as SocketTransport | null)?.socket === socket)
+          client.nodeAddresses = announced;
+    });
+    if (!server.listening) await once(server, 'listening');
+    address.port = (server.address() as AddressInfo).port;
+    void node.stopped.then(() => {
+      server.close();
+      freePort = reservePort(address);
+    });
   });
-  if (!server.listening) await once(server, 'listening');
-  void stopped.then(() => server.close());
-  return (server.address() as AddressInfo).port;
+  return address.port;
 }

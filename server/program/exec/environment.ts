@@ -20,6 +20,7 @@ import { preferWrapper, writeVariables } from '../../redirect/run-directory.js';
 import { addressesIn, isAddressVariable, pointerFor } from '../../redirect/variables.js';
 import type { ExecArguments } from './arguments.js';
 import { writeNodeWrapper } from './node-wrapper.js';
+import { addPrograms } from './programs.js';
 import type { RunningServer } from './servers.js';
 import { socketPaths } from './sockets.js';
 
@@ -32,6 +33,7 @@ export function environmentFor(
   running: readonly RunningServer[],
   routes: Routes,
   run: string,
+  tell: (text: string) => void,
 ): NodeJS.ProcessEnv {
   const served = (address: Address) => {
     if (routes.listening?.includes(addressKey(address))) return address;
@@ -49,6 +51,8 @@ export function environmentFor(
   env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
   writeNodeWrapper(run, flag);
   preferWrapper(env, run);
+  const warning = routes.hasPrograms && addPrograms(env, run, flag);
+  if (warning) tell(warning);
   // The command is not a worker, even if a test has started `exec`.
   if (routes.isolation) for (const name of WORKER_VARIABLES) delete env[name];
   return env;
@@ -84,6 +88,7 @@ export function routesOf(
     allow: [...file.allow, ...tls, ...paths],
     isStrict: true,
     run,
+    hasPrograms: file.programs,
     isolation: args.isolates ? 'possible' : undefined,
     restrictions: Object.fromEntries(restrictions.map((name) => [name, args.config.text(name)])),
     listening: file.listen ? sockets.map(addressKey) : undefined,

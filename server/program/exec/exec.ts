@@ -10,6 +10,7 @@ import { NAMING_PARAMETERS } from '../../project/data-directory.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
 import { addressKey } from '../../redirect/address.js';
 import { readEvents } from '../../redirect/run-directory.js';
+import { acceptStartedServers } from '../../redirect/started-servers.js';
 import { addressesIn, invalidVariable, usualAddresses } from '../../redirect/variables.js';
 import { type ExecArguments, readArguments } from './arguments.js';
 import { withClusterNames } from './cluster-names.js';
@@ -18,7 +19,13 @@ import { environmentFor, routesOf } from './environment.js';
 import { checkAddresses, Hints } from './hints.js';
 import { checkIsolation, serveWorkers } from './isolation.js';
 import { type ListenPlan, listenPlanFor, WITHOUT_LISTEN } from './listen-plan.js';
-import { consoleUrlOf, type RunningServer, saveAll, startServers } from './servers.js';
+import {
+  consoleUrlOf,
+  prepareOutages,
+  type RunningServer,
+  saveAll,
+  startServers,
+} from './servers.js';
 import { type ExecSetup, setupOf } from './setup.js';
 import { RejectionSummary } from './summary.js';
 import { warmUp } from './warm-up.js';
@@ -53,19 +60,25 @@ export async function exec(given: readonly string[]): Promise<void> {
     const hints = new Hints(run, tell);
     const summary = new RejectionSummary();
     const watch = (server: ValkeyServer) => {
-      hints.watch(server);
-      server.engine.context.rejections.observers.push((one) => summary.add({ ...one, count: 1 }));
+      server.lifetime.forEachEngine(() => {
+        hints.watch(server);
+        server.engine.context.rejections.observers.push((one) => summary.add({ ...one, count: 1 }));
+      });
+      prepareOutages(server, run);
     };
+    acceptStartedServers(run);
     running.flatMap(({ deployment }) => deployment.servers).forEach(watch);
     const workerCount = args.isolates ? serveWorkers(running, routes, run, watch, tell) : null;
-    void runCommand(args.command, environmentFor(running, routes, run), tell).then(async (code) => {
-      // The last client may not have been accepted yet.
-      await loopIterations(2);
-      const events = readEvents(run);
-      if (!NOT_STARTED.includes(code)) hints.finish(events, routes.listening);
-      if (workerCount?.() === 0) tell(NO_WORKERS);
-      process.exit(await finish(running, args, code, summary.finish(events)));
-    });
+    void runCommand(args.command, environmentFor(running, routes, run, tell), tell).then(
+      async (code) => {
+        // The last client may not have been accepted yet.
+        await loopIterations(2);
+        const events = readEvents(run);
+        if (!NOT_STARTED.includes(code)) hints.finish(events, routes.listening);
+        if (workerCount?.() === 0) tell(NO_WORKERS);
+        process.exit(await finish(running, args, code, summary.finish(events)));
+      },
+    );
     warmUp(running.flatMap(({ deployment }) => deployment.nodes)).catch((error: Error) =>
       tell(`the warm-up failed, so the first requests may be slow: ${error.message}`),
     );
@@ -77,14 +90,18 @@ export async function exec(given: readonly string[]): Promise<void> {
   }
 }
 
-function projectFor({ config, listen }: ExecArguments): ProjectFile {
+function projectFor({ config, listen, programs }: ExecArguments): ProjectFile {
   const addresses = usualAddresses(process.env);
   const dataNames = NAMING_PARAMETERS.map((name) => config.path(name));
   const file = findProjectFile(process.cwd(), addresses, dataNames) ?? {
     servers: [{ origin: '', addresses, hasUsualAddresses: true, options: {}, isCluster: false }],
     allow: [],
   };
-  return listen === undefined ? file : { ...file, listen };
+  return {
+    ...file,
+    ...(listen !== undefined && { listen }),
+    ...(programs !== undefined && { programs }),
+  };
 }
 
 async function startAll(

@@ -138,7 +138,8 @@ export function watchSharedUse(
     hasTold = !isOfVitest || events.some(({ kind }) => kind === 'vitest-listens');
     if (hasTold) tell(SHARED_HINT);
   };
-  for (const { engine } of servers) engine.clients.whenGone(check);
+  for (const server of servers)
+    server.lifetime.forEachEngine(() => server.engine.clients.whenGone(check));
   return (workers) => {
     for (const { engine } of servers) for (const client of engine.clients.values()) check(client);
     running = workers;

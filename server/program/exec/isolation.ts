@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { type Clock, ManualClock, SystemClock } from '../../../datatypes/clock.js';
+import { type Clock, ManualClock, SystemClock, sleep } from '../../../datatypes/clock.js';
 import { collectGarbage } from '../../../datatypes/heap.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { Checkpoint } from '../../in-process/checkpoint.js';
@@ -107,12 +107,15 @@ async function startCopy(
   dir: string,
   copies: ValkeyServer[],
 ): Promise<void> {
-  const [{ clock, engine: original }] = deployment.nodes;
+  const [shared] = deployment.nodes;
+  while (shared.lifetime.pendingRestarts > 0)
+    await sleep(shared.lifetime.outageClock, WORKER_POLL_MS);
+  const { clock, engine: original } = shared;
   const plan = planWith(onTimeline(setup.plan, copies), Object.entries({ dir, 'http-port': 0 }));
   const options = { ...setup.options, clock: copyOfClock(clock), data: {}, port: 0 };
   // A log lasts until the process exits, so copies share one.
   const { server, ready } = startPlanned({ ...plan, openLog: () => original.context.log }, options);
-  const { accounts, authentication, context, modules } = server.engine;
+  const { accounts, context, modules } = server.engine;
   copies.push(server);
   await ready;
   await waitUntil('copy the server', () => original.context.busy && 'a script is running', {
@@ -126,8 +129,10 @@ async function startCopy(
   context.config.merge([...settings].filter(([name]) => !OWN_PARAMETERS.test(name)));
   checkpoint.restoreTo(server.engine, { expiry: 'dates' });
   accounts.replaceAll({ roles, users });
-  authentication.logins = original.authentication.logins;
-  showTrueSettings(server, []);
+  server.lifetime.forEachEngine(() => {
+    server.engine.authentication.logins = original.authentication.logins;
+    showTrueSettings(server, []);
+  });
   server.engine.resetStats();
 }
 
@@ -140,7 +145,11 @@ function pageBytesOf(servers: readonly ValkeyServer[]): number {
 }
 
 function copyOfClock(clock: Clock): Clock {
-  if (clock instanceof ManualClock) return new ManualClock(clock.now());
+  if (clock instanceof ManualClock) {
+    const copy = new ManualClock();
+    copy.resetTo(clock.now());
+    return copy;
+  }
   const copy = new SystemClock({ keepsAlive: false });
   copy.skip(clock.skippedMs ?? 0);
   return copy;

@@ -46,12 +46,13 @@ exit 127;
 `;
 }
 
+export const shellQuoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+
 function inShell(directory: string, flag: string): string {
-  const quoted = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
-  const end = quoted(`${directory}:`);
+  const end = shellQuoted(`${directory}:`);
   // dash drops variables whose names are not identifiers. With -p, bash reads no startup files.
   return `#!${existsSync('/bin/bash') ? '/bin/bash -p' : '/bin/sh'}
-case $NODE_OPTIONS in *${RUN_SEGMENT}*) ;; *) export NODE_OPTIONS=${quoted(flag)}" $NODE_OPTIONS" ;; esac
+case $NODE_OPTIONS in *${RUN_SEGMENT}*) ;; *) export NODE_OPTIONS=${shellQuoted(flag)}" $NODE_OPTIONS" ;; esac
 PATH=:$PATH:
 while :; do case $PATH in *${end}*) set -- "\${PATH%%${end}*}" "$@"; PATH=\${1%:*}:\${PATH#*${end}}; shift ;; *) break ;; esac; done
 PATH=\${PATH#:}

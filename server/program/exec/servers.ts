@@ -1,5 +1,6 @@
 /** Starts and stops the servers of `valkey-ts exec`. They run in its own process, so none can outlive it. */
 
+import { SystemClock } from '../../../datatypes/clock.js';
 import { byteString } from '../../../protocol/bytes/bytes.js';
 import { warnOfUnusedSettings } from '../../config/startup-checks.js';
 import { restore } from '../../in-process/restore.js';
@@ -7,6 +8,7 @@ import type { ValkeyServer } from '../../index.js';
 import { bindAddress } from '../../network/bind-addresses.js';
 import { Deployment } from '../../project/deployment.js';
 import { type Address, formatAddress, hostKey } from '../../redirect/address.js';
+import { markDown } from '../../redirect/run-directory.js';
 import { optionalLogins } from '../../redirect/variables.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { provideModuleApi } from '../module-api.js';
@@ -51,9 +53,11 @@ export async function startServers(
     warnOfIgnoredSettings(deployment.nodes[0], listening);
     for (const server of deployment.servers) {
       const own = sockets.filter((address) => deployment.serverAt(address) === server);
-      for (const address of own) await listenAt(server, address);
-      showTrueSettings(server, own);
-      server.engine.authentication.logins = optionalLogins(process.env);
+      await server.lifetime.forEachEngine(async () => {
+        server.engine.authentication.logins = optionalLogins(process.env);
+        for (const address of own) await listenAt(server, address);
+        showTrueSettings(server, own);
+      });
     }
     if (!keepsData) timeline.push(...deployment.servers);
     return { deployment, setup, sockets };
@@ -74,6 +78,12 @@ export function onTimeline(
       addClockCommand(engine, timeline);
     },
   };
+}
+
+/** An outage lasts in real time, because no client can advance a manual clock while its server is down. */
+export function prepareOutages({ lifetime, port }: ValkeyServer, run: string): void {
+  lifetime.outageClock = new SystemClock();
+  lifetime.onOutage = (isDown) => markDown(run, port, isDown);
 }
 
 function warnOfIgnoredSettings({ engine }: ValkeyServer, { sockets }: ListenPlan): void {
@@ -114,6 +124,7 @@ export async function saveAll(
   const kept = running.flatMap(({ deployment, setup }) => (setup.keepsData ? deployment : []));
   const results = await Promise.allSettled(
     kept.map(async (deployment) => {
+      for (const node of deployment.nodes) await node.lifetime.endOutage();
       returnDataToFirst(deployment, tell);
       const closed = await Promise.allSettled(deployment.nodes.map((node) => node.close()));
       for (const result of closed) if (result.status === 'rejected') throw result.reason;

@@ -2,7 +2,17 @@
 import { existsSync, statSync } from 'node:fs';
 import { PARAMETERS, parameterNamed } from '../../config/parameters/table.js';
 
-const WITHOUT_VALUE = ['bundle', 'help', 'isolate', 'listen', 'no-listen', 'sentinel', 'strict'];
+const WITHOUT_VALUE = [
+  'bundle',
+  'help',
+  'isolate',
+  'listen',
+  'no-listen',
+  'no-programs',
+  'programs',
+  'sentinel',
+  'strict',
+];
 const WITH_TWO_VALUES = ['rename-command', 'replicaof', 'slaveof'];
 /** Numbers, sizes, IP addresses and ACL rules. No command is likely to have such a name. */
 const FURTHER_VALUE = /^($|[\d"'*:~&>+%#(]|-[^-]|(on|off|nopass|all(keys|channels|commands))$)/;

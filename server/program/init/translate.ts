@@ -61,7 +61,7 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     if (mounts.some(({ target }) => /\/data\/?$/.test(target)))
       service.notes.add('its data volume; exec --dir keeps data between runs');
   return {
-    json: `${JSON.stringify({ listen: true, defaults: !hidden || undefined, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
+    json: `${JSON.stringify({ listen: true, programs: true, defaults: !hidden || undefined, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
     found: [...entries].map(([group, entry]) => summaryOf(group, entry)),
     notes: [
       ...project.notes,

@@ -13,7 +13,7 @@ import { Config } from '../../config/config.js';
 import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
-import { PROGRAM_PATH } from '../../context/own-program.js';
+import { PROGRAM_PATH } from '../../context/own-files.js';
 import { Resolver } from '../../context/resolver.js';
 import { VERSION } from '../../context/version.js';
 import { useContainerDefaults } from '../container.js';

@@ -284,3 +284,41 @@ t.test('--isolate says when it cannot work', async (t) => {
     { code: 0, stderr: /had no effect/ },
   );
 });
+
+t.test('CLOCK RESET returns to real time, and waits keep their remaining time', async (t) => {
+  const { connect } = await serve(t);
+  const [{ send }, blocked] = [connect(), connect()];
+  await send('SET gone 1 EX 60');
+  await send(`CLOCK ADVANCE ${24 * HOUR_MS}`);
+  const wait = blocked.blpop('q', 600);
+  await untilReply(() => send('INFO clients'), /blocked_clients:1/);
+  const lines = ['SAVE', 'CLOCK RESET', `SET a 1 PXAT ${Date.now() + HOUR_MS}`, 'KEYS *'];
+  t.strictSame(await Promise.all(lines.map(send)), ['OK', 'OK', 'OK', ['a']]);
+  t.ok((await send('LASTSAVE')) * 1000 < Date.now() + HOUR_MS);
+  await send('CLOCK ADVANCE 600000');
+  t.matchStrict(await send('INFO clients'), /blocked_clients:0/);
+  t.equal(await wait, null);
+});
+
+for (const clock of ['system', 'manual']) {
+  t.test(`an outage and CLOCK RESET affect only the worker: ${clock} clock`, async (t) => {
+    const { connect, startWorker } = await serve(t, ['--isolate'], {
+      [FILE]: { servers: [{ clock }] },
+    });
+    const shared = connect();
+    await shared.send('SET a 1');
+    await shared.send(`CLOCK ADVANCE ${HOUR_MS}`);
+    const [one, other] = [await startWorker(), (await startWorker()).connect()];
+    const hoursBehind = async ({ send }) =>
+      Math.abs(Math.round(((await shared.time())[0] - (await send('TIME'))[0]) / 3600));
+    t.equal(await one.connect().send('DEBUG CRASH-AND-RECOVER 50'), 'Connection is closed.');
+    await untilReply(() => one.connect().send('CLOCK RESET'), /^OK$/);
+    for (const [client, expected] of [
+      [one.connect(), [null, 1]],
+      [other, ['1', 0]],
+    ])
+      t.strictSame([await client.send('GET a'), await hoursBehind(client)], expected);
+    await shared.send('DEBUG RESTART 500');
+    t.equal(await (await startWorker()).connect().send('GET a'), '1');
+  });
+}

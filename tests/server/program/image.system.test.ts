@@ -198,5 +198,7 @@ t.test(
     for (const cli of ['valkey-cli', 'redis-cli']) {
       t.equal((await container.exec(cli, '-p', `${port}`, 'ping')).stdout, 'PONG\n');
     }
+    const client = run(['cli', '-p', `${port}`, 'ping'], ['VALKEY_EXTRA_FLAGS=--port 1']);
+    t.equal((await client.ended()).stdout, 'PONG\n');
   },
 );
