@@ -95,11 +95,13 @@ export class ValkeySentinel<C extends Clock = Clock> extends ValkeyServer<C> {
     return found as ValkeyServer<C>;
   }
 
-  /** Whether this Sentinel considers the server one of its primaries. @internal */
+  /** Whether this Sentinel considers the server one of its primaries, or has just promoted it. @internal */
   isPrimary(server: ValkeyServer): boolean {
-    return this.primaries.some(({ currentAddress: { ip, port } }) =>
-      server.isAt({ host: ip, port }),
-    );
+    return this.primaries.some(({ currentAddress, failover }) => {
+      const promoted = server.engine.context.isReplica ? null : failover.promoted;
+      const { ip, port } = promoted?.address ?? currentAddress;
+      return server.isAt({ host: ip, port });
+    });
   }
 
   private primaryNamed(name: string | undefined): Primary {

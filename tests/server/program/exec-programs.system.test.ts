@@ -150,3 +150,37 @@ t.test('the standalone server rejects a restart', async (t) => {
     words: /^ERR DEBUG RESTART is not supported by the standalone/,
   });
 });
+
+t.test('a Sentinel fails over during an outage', OWN, async (t) => {
+  const server = {
+    addresses: ['localhost:6379', 'localhost:6380'],
+    replicas: 1,
+    sentinel: { name: 'main', downAfterMs: 500 },
+  };
+  const { sh } = shellIn(t, { [FILE]: { listen: true, programs: true, servers: [server] } });
+  const script = `printf 'incr a\\nwait 1 0\\ndebug crash-and-recover 3600000' | redis-cli; retry 'redis-cli -e -p 6380 incr a'`;
+  t.matchStrict(await sh(exec('--dir', 'data'), script), { code: 0, words: /^1 1 2$/ });
+  t.equal((await sh(exec('--dir', 'data'), 'redis-cli get a')).words, '2');
+});
+
+t.test('with the preset and the drop-in, clients return to the same server', async (t) => {
+  const decoy = await startDecoy(t);
+  const script = `const Redis = require(process.argv[2]);
+    const connect = (options) => new Redis(process.env.REDIS_URL, options).on('error', () => {});
+    const client = connect();
+    client.incr('a')
+      .then(() => connect({ retryStrategy: null }).debug('RESTART', 300))
+      .catch(() => Promise.all([client.incr('a'), connect().incr('a')]))
+      .then((counts) => process.stdout.write(counts.sort().join(), () => process.exit()));`;
+  const { run } = project(t, { 'outage.cjs': script });
+  for (const line of [
+    '--require valkey-ts/register outage.cjs ioredis',
+    'outage.cjs valkey-ts/ioredis',
+  ]) {
+    const result = await run([process.execPath, ...line.split(' ')], {
+      REDIS_URL: `redis://${decoy.address}`,
+    });
+    t.strictSame(result, { code: 0, stdout: '2,3', stderr: '' }, line);
+  }
+  t.equal(decoy.connections(), 0);
+});
