@@ -1,10 +1,13 @@
 import t from 'tap';
+import { resetTextCount } from '../../../server/program/init/files.js';
 import { interpolate } from '../../../server/program/init/variables.js';
 import { local, redis, translated } from '../../helpers/compose.js';
 
 const INVALID = { isInvalid: true };
 
 t.test('variables are interpolated as in Compose', async (t) => {
+  // Another file of this process may have exhausted the limit.
+  resetTextCount();
   const cases = [
     [`$A \${A}x $$A $ }`, 'a ax $A $ }'],
     [`\${EMPTY:-d}|\${EMPTY-d}|\${NONE-d}`, 'd||d'],
