@@ -35,10 +35,12 @@ async function* readLines(): AsyncGenerator<string, undefined> {
   yield rest;
 }
 
-/** As in valkey-cli, a failed command or connection does not end the input: the next command reconnects. */
+/** As in valkey-cli, the next command reconnects after a failure. Only a script that follows messages or MONITOR ends. */
 export async function runLines(session: CliSession, source: LineSource): Promise<void> {
   const report = (error: Error): Promise<unknown> => {
-    session.disconnect();
+    if (session.state.isMonitoring && source.aroundMessage === undefined) throw error;
+    const isLost = session.isConnected && session.connection.failure !== null;
+    if (isLost || error.name === 'SyntaxError') session.disconnect();
     return printError(error.message);
   };
   session.readsLines = true;

@@ -23,6 +23,7 @@ class ConnectionState {
   /** Shard channels are counted separately. */
   readonly subscriptions = { plain: false, sharded: false };
   isResp3 = false;
+  isMonitoring = false;
   printsPushes = process.stdout.isTTY;
 }
 
@@ -113,7 +114,7 @@ export class CliSession {
       }
       if (reply === null) return this.disconnect();
       await this.track(head, reply);
-      while (name === 'monitor' && reply.type !== 'error') reply = await this.printReply();
+      while (this.state.isMonitoring) await this.printReply();
       await this.pause();
     }
   }
@@ -198,6 +199,7 @@ export class CliSession {
     if (name === 'auth' && transaction === null) await this.selectDatabase();
     else if (name === 'hello' && transaction === null) state.isResp3 = type === 'map';
     else if (name === 'select') (transaction ?? state).database = Number(argument);
+    else if (name === 'monitor') state.isMonitoring = transaction === null;
     else if (name === 'multi') state.transaction = { database };
     else if (name === 'exec' && type === 'array') state.database = (transaction ?? state).database;
     else if (name === 'discard') state.transaction = null;

@@ -120,6 +120,7 @@ t.test('commands from standard input, in every format', { skip }, async (t) => {
   ];
   for (const format of FORMATS) await compare(t, `-p ${port} ${format}`, lines.join('\n'));
   await compare(t, `-p ${port} -e -n 1`, 'nosuch\nset a 1\nclient kill skipme no\nping\nget a');
+  await compare(t, `-p ${port} -a unneeded`, 'client kill skipme no\necho 1\necho 2\necho 3');
   await compare(t, `-p ${port}`, 'subscribe a\n');
 });
 
@@ -247,6 +248,7 @@ t.test('messages, MONITOR and SHUTDOWN', { skip }, async (t) => {
     ['--json psubscribe *', '', '1'],
     ['--no-raw', 'subscribe a\n', '(integer) 1'],
     ['monitor', '', 'OK'],
+    ['--raw', 'monitor\n', 'OK'],
   ]) {
     await compareRuns(t, line, async (cli) => {
       const { port } = await startReference(t);
