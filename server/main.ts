@@ -1,8 +1,9 @@
 #!/usr/bin/env node
+/** The program `valkey-ts`. */
+
 import { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { PROGRAM_PATH } from './context/own-files.js';
-/** The program `valkey-ts`. */
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
 import { cliArguments, hasShards, isSwitch } from './program/switches.js';

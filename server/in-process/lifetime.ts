@@ -58,10 +58,10 @@ export class Lifetime {
   pendingRestarts = 0;
   /** Times the outages of DEBUG RESTART. */
   outageClock: Clock;
-  /** Called for each engine of a restart, before it serves a request. */
-  readonly afterRestart: (() => unknown)[] = [];
   /** Called when an outage begins and when it ends, unless the server fails to return. */
   onOutage = (_isDown: boolean): void => {};
+  /** Called for each engine of a restart, before it serves a request. */
+  private readonly afterRestart: (() => unknown)[] = [];
   private endDelay = (): void => {};
   private readonly owner: Owner;
   private readonly setup: LifetimeSetup;

@@ -122,6 +122,49 @@ slowTest('nodes that share a directory recover only their own file', async (t) =
   }
 });
 
+for (const appendonly of ['no', 'yes']) {
+  for (const victim of [0, 1]) {
+    slowTest(
+      `replication recovers from a crash: server ${victim}, appendonly ${appendonly}`,
+      async (t) => {
+        const config = () => ({
+          appendonly,
+          dir: temporaryFolder(t),
+          'repl-diskless-sync-delay': 0,
+        });
+        const primary = await start(t, { config: config() });
+        const { clock } = primary;
+        const servers = [
+          primary,
+          await start(t, { clock, config: config(), replicaOf: primary, onWarning() {} }),
+        ];
+        const write = async (...lines) => {
+          for (const line of lines) await primary.call(...line.split(' '));
+          await until(async () => {
+            await clock.advance(100);
+            return servers[1].inSync({ timeoutMs: 1 }).then(
+              () => true,
+              () => false,
+            );
+          });
+        };
+        // The file has a TTL that ends during the outage, but the primary removes it in time.
+        await write('INCR n', 'SET a 1 EX 100');
+        await servers[victim].call('SAVE');
+        await write('INCR n');
+        await interrupt(t, servers[victim], 'CRASH-AND-RECOVER', 200_000);
+        if (victim === 1) await primary.call('PERSIST', 'a');
+        await clock.advance(200_000);
+        await isBack(servers[victim]);
+        await write('INCRBY n 10', `SET long ${'x'.repeat(200)}`, 'DEL long');
+        const expected =
+          victim === 1 ? { a: '1', n: '12' } : { n: appendonly === 'yes' ? '12' : '11' };
+        for (const server of servers) t.strictSame(server.dump(), expected);
+      },
+    );
+  }
+}
+
 const TOPOLOGIES = {
   async cluster(t) {
     const cluster = await start(
