@@ -33,7 +33,7 @@ export interface ReplyElement {
   readonly index: number;
 }
 
-export interface ElementVisitor {
+export interface ReplyStreamVisitor {
   open(element: ReplyElement): void;
   /** The next part of an element that is not an aggregate, as a byte string. */
   text(element: ReplyElement, text: string): void;
@@ -59,7 +59,7 @@ export class ReplyStream extends Decoder {
    * @returns The reply if it is complete; null if more bytes are needed.
    * @throws {SyntaxError} If the bytes are not RESP.
    */
-  visit(visitor: ElementVisitor): ReplyElement | null {
+  visit(visitor: ReplyStreamVisitor): ReplyElement | null {
     for (;;) {
       const { element } = this;
       const target = this.attributes === 0 ? visitor : null;
@@ -77,7 +77,7 @@ export class ReplyStream extends Decoder {
     }
   }
 
-  private readHeader(visitor: ElementVisitor | null): boolean {
+  private readHeader(visitor: ReplyStreamVisitor | null): boolean {
     if (!this.hasBytes) return false;
     const mark = String.fromCharCode(this.bytes[this.at] as number);
     if (!(mark in TYPES))
@@ -103,7 +103,7 @@ export class ReplyStream extends Decoder {
     return true;
   }
 
-  private readBody(element: ReplyElement, visitor: ElementVisitor | null): boolean {
+  private readBody(element: ReplyElement, visitor: ReplyStreamVisitor | null): boolean {
     const skipped = element.type === 'verbatim' ? Math.max(0, FORMAT_BYTES - this.position) : 0;
     const end = Math.min(this.end, this.at + this.length - this.position);
     if (this.at + skipped < end)

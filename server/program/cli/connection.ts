@@ -4,9 +4,9 @@ import { connect, isIP, type Socket } from 'node:net';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import {
-  type ElementVisitor,
   type ReplyElement,
   ReplyStream,
+  type ReplyStreamVisitor,
 } from '../../../protocol/reply-stream.js';
 import { type Address, formatAddress } from '../../redirect/address.js';
 import type { ReplyLayout } from './layouts.js';
@@ -115,7 +115,7 @@ export class CliConnection {
     const words: string[] = [];
     let layout: ReplyLayout | undefined;
     let isPartlyPrinted = false;
-    const visitor: ElementVisitor = {
+    const visitor: ReplyStreamVisitor = {
       open(element) {
         if (element.parent === null) layout = layoutFor?.(element);
         if (!isPartlyPrinted && isWord(element)) words.push('');

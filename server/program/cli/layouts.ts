@@ -1,8 +1,8 @@
 /** The output formats of valkey-cli. Each turns the elements of one reply into a byte string. */
-import type { ElementVisitor, ReplyElement } from '../../../protocol/reply-stream.js';
+import type { ReplyElement, ReplyStreamVisitor } from '../../../protocol/reply-stream.js';
 import { quoted } from '../../config/parameters/quoting.js';
 
-export interface ReplyLayout extends ElementVisitor {
+export interface ReplyLayout extends ReplyStreamVisitor {
   /** The text so far. The caller may remove what it has printed. */
   output: string;
 }
