@@ -70,8 +70,9 @@ for (const [name, ...args] of [['node'], ['bun'], ['deno', 'run', '-A']]) {
 t.test('servers that the command starts need no "allow", until they end', OWN, async (t) => {
   const script = `redis-cli set who exec
     redis-server --save '' --unixsocket s >log & first=$!
+    up -s s
     valkey-server --port 6390 --save '' --replicaof localhost 6379 >log & second=$!
-    up -s s; up -p 6390
+    up -p 6390
     redis-cli -s s config set repl-diskless-sync-delay 0
     redis-cli -s s set who own; redis-cli get who
     retry '[ "$(redis-cli -p 6390 get who)" = own ]'
