@@ -156,7 +156,7 @@ t.test('a Sentinel fails over during an outage', OWN, async (t) => {
   const server = {
     addresses: ['localhost:6379', 'localhost:6380'],
     replicas: 1,
-    sentinel: { name: 'main', downAfterMs: 500 },
+    sentinel: { name: 'main', downAfterMs: 3000 },
   };
   const { sh } = shellIn(t, { [FILE]: { listen: true, programs: true, servers: [server] } });
   const script = `printf 'incr a\\nwait 1 0\\ndebug crash-and-recover 3600000' | redis-cli; retry 'redis-cli -e -p 6380 incr a'`;
