@@ -94,8 +94,8 @@ export function setSlotNode(
   if (isImported) slots.importing.delete(slot);
   slots.assign(slot, owner);
   state.changed('written');
+  if (isImported) slots.imported.set(slot, source);
   if (isImported && owner === myself) {
-    slots.imported.set(slot, source);
     // Only a newer epoch makes others believe that the slot is here now.
     if (state.bumpEpochIfBehind())
       host.log('notice', `ConfigEpoch updated after importing slot ${slot}`);

@@ -260,6 +260,8 @@ export class Cluster {
       state.currentEpoch = sender.currentEpoch;
       state.host.save('none');
     }
+    // Every packet can raise the epoch, so every packet must also say which slots that epoch covers.
+    if (sender.primaryId === '' && state.slots.confirm(node, sender.slots)) state.host.save('none');
     if (sender.primaryId === '' && sender.configEpoch > node.configEpoch) {
       node.configEpoch = sender.configEpoch;
       state.changed('synced');

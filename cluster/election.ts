@@ -236,12 +236,13 @@ function win(state: ClusterState, primary: ClusterNode, { epoch, voters }: Elect
   replacePrimary(state, primary);
 }
 
-/** Takes all slots of the primary. The own epoch must be a new one. */
+/** Takes the slots that the primary has claimed. The own epoch must be a new one. */
 export function replacePrimary(state: ClusterState, primary: ClusterNode): void {
   state.host.log(
     'notice',
     `Setting myself to primary in shard ${state.myself.shardId} after failover; my old primary is ${nameOf(primary)}`,
   );
+  state.slots.releaseUnclaimed(primary);
   state.slots.assignAll(primary, state.myself);
   becomePrimary(state);
   verifySlotsWithData(state);

@@ -96,7 +96,7 @@ export function updateRole(
     return false;
   }
   if (primary !== null) inferPrimary(state, primary, sender);
-  if (node.isPrimary) demote(state, node, primary);
+  if (node.isPrimary) demote(state, node, primary, sender);
   if (primary === null || primary === node || node.primary === primary) return true;
   state.host.log(
     'notice',
@@ -135,10 +135,15 @@ function inferPrimary(state: ClusterState, primary: ClusterNode, { configEpoch }
 }
 
 /** A primary has become a replica. Within a shard, its slots are those of the new primary. */
-function demote(state: ClusterState, node: ClusterNode, primary: ClusterNode | null): void {
+function demote(
+  state: ClusterState,
+  node: ClusterNode,
+  primary: ClusterNode | null,
+  sender: Sender,
+): void {
   const successor = primary?.isPrimary && isInSameShard(node, primary) ? primary : null;
   if (successor === null) leaveShard(state, node, primary);
-  else handOverSlots(state, node, successor);
+  else handOverSlots(state, node, successor, sender);
   node.setFlag(NodeFlag.primary | NodeFlag.migrateTo, false);
   node.setFlag(NodeFlag.replica, true);
   state.changed('synced');
@@ -160,7 +165,12 @@ function leaveShard(
 }
 
 /** The new primary of a shard gets the slots of the old one, and those on their way to it or from it. */
-function handOverSlots(state: ClusterState, node: ClusterNode, successor: ClusterNode): void {
+function handOverSlots(
+  state: ClusterState,
+  node: ClusterNode,
+  successor: ClusterNode,
+  sender: Sender,
+): void {
   const { slots } = state;
   const log = (message: string) => state.host.log('notice', message);
   const name = nameOf(successor);
@@ -170,7 +180,11 @@ function handOverSlots(state: ClusterState, node: ClusterNode, successor: Cluste
     const cause = `failed over to node ${name} with a config epoch of ${successor.configEpoch}`;
     log(`A failover occurred in shard ${node.shardId}; ${loss} and ${cause}`);
   }
+  // Some slots may have left the shard meanwhile. The successor's own claim shows which, or else its replica's packet.
+  const claimed = successor.slotCount > 0 ? slots.claimedBy(successor) : sender.slots;
+  if (successor.isMyself) slots.releaseUnclaimed(node);
   slots.assignAll(node, successor);
+  if (!successor.isMyself) slots.confirm(successor, claimed);
   const { importing, migrating } = slots.redirect(node, successor);
   const detail = (message: string) => state.host.log('verbose', `Failover occurred in ${message}`);
   for (const slot of importing) {

@@ -45,7 +45,7 @@ export function savedState(state: ClusterState): SavedState {
   return {
     nodes: [...nodes]
       .filter(({ isInHandshake }) => !isInHandshake)
-      .map((node) => savedNode(state, node)),
+      .map((node) => savedNode(state, node, slots.claimedBy(node))),
     currentEpoch,
     lastVoteEpoch,
     migrating: idsOf(slots.migrating),
@@ -53,7 +53,11 @@ export function savedState(state: ClusterState): SavedState {
   };
 }
 
-export function savedNode(state: ClusterState, node: ClusterNode): SavedNode {
+export function savedNode(
+  state: ClusterState,
+  node: ClusterNode,
+  slots: Uint8Array = node.slots,
+): SavedNode {
   return {
     id: node.id,
     ip: node.ip,
@@ -65,7 +69,7 @@ export function savedNode(state: ClusterState, node: ClusterNode): SavedNode {
     pongReceivedAtMs: state.dateOf(node.contact.pongReceivedAtMs),
     configEpoch: node.epoch,
     isConnected: node.isMyself || node.contact.outbound?.isOpen === true,
-    slots: state.slots.copyOf(node),
+    slots,
   };
 }
 

@@ -49,9 +49,7 @@ export function receiveClaim(state: ClusterState, claim: Claim): void {
   let isTakenFromShard = false;
   for (const [first, last] of slots.rangesToSettle(claimant, claim.slots)) {
     const owner = slots.ownerOf(first);
-    const isClaimed = hasSlot(claim.slots, first);
-    if (owner === claimant) slots.confirm(first, last, isClaimed);
-    if (!isClaimed) updateMigration(state, claim, first);
+    if (!hasSlot(claim.slots, first)) updateMigration(state, claim, first);
     else if (owner !== claimant && winsSlot(state, claim, first)) {
       isAnyTaken = true;
       isTakenFromShard ||= owner === ownPrimary;
@@ -139,7 +137,7 @@ export function secureImportedSlots(
     isNewer ||= epoch > myself.configEpoch;
     if (isFirstHand && !hasSlot(claimed, slot)) slots.imported.delete(slot);
   }
-  if (!isNewer) return;
+  if (!isNewer || myself.isReplica) return;
   state.bumpEpoch();
   broadcastPong(state);
 }
@@ -270,6 +268,7 @@ export function receiveUpdate(
   );
   setNodeAsPrimary(state, owner);
   owner.configEpoch = epoch;
+  state.slots.confirm(owner, slots);
   state.changed('synced');
   const claim = { claimant: owner, epoch, slots };
   receiveClaim(state, claim);

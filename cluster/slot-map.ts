@@ -9,10 +9,12 @@ import {
   endOfRun,
   hasSlot,
   inOnlyOne,
+  isSameSet,
   markSlots,
   noSlots,
   slotRanges,
   slotsIn,
+  without,
 } from '../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT, type SlotRange } from '../datatypes/keyspace/slots.js';
 import type { ClusterNode } from './node.js';
@@ -21,14 +23,14 @@ export class SlotMap {
   private readonly owners: (ClusterNode | null)[] = new Array(SLOT_COUNT).fill(null);
   /** The slots that have an owner, as in packets. Only this class changes them. */
   readonly owned = noSlots();
-  /** The copies that `copyOf` has made, until the slots change. */
+  /** The copies that `claimedBy` has made, until the slots change. */
   private readonly copies = new Map<ClusterNode, Uint8Array>();
   /** Slots whose owner has stopped to claim them: whoever claims one next gets it. */
   private readonly unclaimed = new Set<number>();
   /** Slots of this node that move to another one, and slots of others that move here. */
   readonly migrating = new Map<number, ClusterNode>();
   readonly importing = new Map<number, ClusterNode>();
-  /** Slots that were migrated here, each with its source, until the source stops claiming them. */
+  /** Slots that were migrated to this shard, each with its source, until the source stops claiming them. */
   readonly imported = new Map<number, ClusterNode>();
   /** Slots of this node that CLUSTER MIGRATESLOTS moves, and the node that may take them now, whatever its epoch. */
   readonly granted = new Map<number, ClusterNode>();
@@ -58,6 +60,7 @@ export class SlotMap {
   private assignRun(first: number, last: number, owner: ClusterNode | null): void {
     const former = this.ownerOf(first);
     deleteRange(this.unclaimed, first, last);
+    if (this.copies.size > 0) this.copies.clear();
     if (former === owner) return;
     deleteRange(this.imported, first, last);
     deleteRange(this.granted, first, last);
@@ -66,15 +69,7 @@ export class SlotMap {
     if (owner !== null) mark(owner, first, last, true);
     markSlots(this.owned, first, last, owner !== null);
     this.owners.fill(owner, first, last + 1);
-    if (this.copies.size > 0) this.copies.clear();
     if (isFirst) this.gotFirstSlot(owner);
-  }
-
-  /** The slots of a node as they are now: for packets and files, which may wait before they are written. */
-  copyOf(node: ClusterNode): Uint8Array {
-    const copy = this.copies.get(node) ?? node.slots.slice();
-    this.copies.set(node, copy);
-    return copy;
   }
 
   assignAll(from: ClusterNode, to: ClusterNode | null): void {
@@ -85,19 +80,33 @@ export class SlotMap {
     return slotsIn(node.slots);
   }
 
-  /** Notes whether the owner of the slots from `first` to `last` still says that it has them. */
-  confirm(first: number, last: number, isClaimed: boolean): void {
-    if (isClaimed) deleteRange(this.unclaimed, first, last);
-    else for (let slot = first; slot <= last; slot++) this.unclaimed.add(slot);
+  /** Records which of its slots another node still claims. @returns Whether that has changed. */
+  confirm(node: ClusterNode, claimed: Uint8Array): boolean {
+    const before = this.claimedBy(node);
+    if (isSameSet(before, claimed)) return false;
+    for (const slot of this.unclaimed) if (this.ownerOf(slot) === node) this.unclaimed.delete(slot);
+    for (const slot of slotsIn(without(node.slots, claimed))) this.unclaimed.add(slot);
+    this.copies.delete(node);
+    return !isSameSet(before, this.claimedBy(node));
   }
 
-  /** The slots of a node without those that it has stopped to claim, as in packets. */
+  /**
+   * A copy of a node's slots without those that it has stopped claiming, for packets and nodes.conf. They pair the slots
+   * with the node's latest epoch, so an unclaimed slot would win against its real owner, which would delete its keys.
+   */
   claimedBy(node: ClusterNode): Uint8Array {
-    const slots = node.slots.slice();
-    for (const slot of this.unclaimed) {
-      markSlots(slots, slot, slot, false);
-    }
-    return slots;
+    let copy = this.copies.get(node);
+    if (copy !== undefined) return copy;
+    copy = node.slots.slice();
+    for (const slot of this.unclaimed) markSlots(copy, slot, slot, false);
+    this.copies.set(node, copy);
+    return copy;
+  }
+
+  /** Unassigns the slots that a primary has given up. It may not have claimed an imported slot yet, so those stay. */
+  releaseUnclaimed(primary: ClusterNode): void {
+    for (const slot of this.unclaimed)
+      if (this.ownerOf(slot) === primary && !this.imported.has(slot)) this.assign(slot, null);
   }
 
   /**

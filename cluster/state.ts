@@ -230,7 +230,7 @@ export class ClusterState {
       currentEpoch: this.currentEpoch,
       configEpoch: owner.configEpoch,
       replicationOffset: this.host.replicationOffset(),
-      slots: this.slots.copyOf(owner),
+      slots: this.slots.claimedBy(owner),
       isClusterDown: !this.isOk,
       isPaused: myself.isPrimary && this.manualFailover !== null && this.host.isStreamSettled(),
       forceAck,

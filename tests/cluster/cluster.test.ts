@@ -6,7 +6,9 @@ import {
   forgetNode,
   replicate,
   reset,
+  setSlotNode,
   stopReplicating,
+  takeSlots,
 } from '../../cluster/administration.js';
 import { markFailed } from '../../cluster/failure-detection.js';
 import { openSlotsText, readOpenSlots } from '../../cluster/format/open-slots.js';
@@ -223,6 +225,51 @@ t.test('an imported slot can move on to the shard that its source has joined', a
   world.time.advance(5000);
   for (const { state } of world.nodes) t.equal(state.slots.ownerOf(slot)?.ip, target.ip);
   t.equal(target.deletedSlots, 0, 'it has kept the keys');
+});
+
+const AFTER_MISSED_MIGRATION = {
+  restarts(world, replica) {
+    world.toggle(replica);
+    world.toggle(replica);
+  },
+  'is promoted': (world, replica) => world.failOver(replica, 'takeover'),
+};
+for (const [name, event] of Object.entries(AFTER_MISSED_MIGRATION)) {
+  t.test(`a migrated slot keeps its keys if a replica that missed it ${name}`, async (t) => {
+    const world = new World(8, { primaries: 3, replicas: 1 });
+    world.time.advance(3000);
+    const [source, target, , replica] = world.nodes;
+    world.cut(replica, target, true);
+    change(target, (state) => takeSlots(state, [0]));
+    world.time.advance(100);
+    change(source, bumpEpoch);
+    world.time.advance(1000);
+    world.cut(replica, source, true);
+    event(world, replica);
+    world.bus.heal();
+    world.cut(replica, source, true);
+    world.time.advance(2000);
+    world.calm();
+    world.time.advance(5000);
+    for (const { state } of world.nodes) t.equal(state.slots.ownerOf(0)?.ip, target.ip);
+    t.equal(target.deletedSlots, 0);
+    t.strictSame([...world.faults], []);
+  });
+}
+
+t.test('a promoted replica takes a slot whose import its primary had not announced', async (t) => {
+  const world = new World(8, { primaries: 3, replicas: 2 });
+  world.time.advance(3000);
+  const [source, target, , , replica] = world.nodes;
+  world.cut(replica, source, true);
+  change(replica, (state) => {
+    state.slots.importing.set(0, known(replica, source));
+    setSlotNode(state, 0, known(replica, target), false);
+  });
+  change(target, broadcastPong);
+  world.time.advance(100);
+  world.failOver(replica, 'takeover');
+  t.equal(replica.state.slots.ownerOf(0)?.ip, replica.ip);
 });
 
 t.test('a report that a node does not answer is taken back by later gossip', async (t) => {

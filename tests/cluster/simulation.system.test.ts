@@ -121,19 +121,28 @@ t.test('a spare replica moves to a primary that has lost its own', async (t) => 
   t.strictSame([...world.faults], []);
 });
 
+function simulate(t, seed: number): World {
+  const world = new World(seed);
+  for (let step = 0; step < CHAOS_STEPS; step++) {
+    world.disturb();
+    // In every other run there is also an administrator.
+    if (seed % 2 === 1) world.administrate();
+    world.time.advance(world.random.int(MAX_STEP_MS));
+  }
+  world.calm();
+  world.time.advance(CALM_MS);
+  t.strictSame([...world.faults], [], `SEED=${seed}`);
+  t.strictSame(world.disagreements, [], `all agree: SEED=${seed}`);
+  return world;
+}
+
 t.test('whatever happens, no rule is broken, and calm brings order', async (t) => {
   for (const seed of SEEDS) {
-    const world = new World(seed);
-    for (let step = 0; step < CHAOS_STEPS; step++) {
-      world.disturb();
-      // In every other run there is also an administrator.
-      if (seed % 2 === 1) world.administrate();
-      world.time.advance(world.random.int(MAX_STEP_MS));
-    }
-    world.calm();
-    world.time.advance(CALM_MS);
-    t.strictSame([...world.faults], [], `SEED=${seed}`);
-    t.strictSame(world.disagreements, [], `all agree: SEED=${seed}`);
+    const world = simulate(t, seed);
     if (SEEDS.length === 1) for (const line of world.trace) t.comment(line);
   }
+});
+
+t.test('no UPDATE takes a migrated slot from its new owner', async (t) => {
+  for (const seed of [67_664_245, 67_664_295, 67_664_317]) simulate(t, seed);
 });

@@ -5,7 +5,7 @@ import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
 import { NodeFlag, type Packet } from '../../cluster/packet.js';
 import type { SavedNode, SavedState } from '../../cluster/saved-state.js';
 import type { ClusterSettings } from '../../cluster/state.js';
-import { hasSlot, isSameSet } from '../../datatypes/keyspace/slot-set.js';
+import { hasSlot, isSameSet, slotsIn, without } from '../../datatypes/keyspace/slot-set.js';
 import { SLOT_COUNT } from '../../datatypes/keyspace/slots.js';
 import { Random } from '../../datatypes/random.js';
 import { oneOf } from '../helpers/seeded.js';
@@ -62,6 +62,8 @@ export class World {
   /** For whom each node voted in each epoch, and which primary has each epoch. */
   private readonly votes = new Map<string, string>();
   private readonly epochs = new Map<number, string>();
+  /** The slots that each primary has claimed, in order. */
+  private readonly claims: Pick<SavedNode, 'id' | 'configEpoch' | 'slots'>[] = [];
   /** The epoch in which each slot was last moved. */
   private readonly moves = new Map<number, number>();
   /** Slots that a node has taken, but nobody has heard of that yet: if it stops now, nothing has happened. */
@@ -82,6 +84,7 @@ export class World {
       requireFullCoverage: shape !== undefined || this.random.int(4) > 0,
     };
     const saved = this.savedNodes(primaries, replicas);
+    this.claims.push(...saved);
     this.nodes = saved.map((self) =>
       shape?.areStrangers ? this.addNode(strangerOf(self), []) : this.addNode(self, saved),
     );
@@ -155,7 +158,11 @@ export class World {
       if ((this.votes.get(vote) ?? toIp) !== toIp) this.fault(`second vote of ${vote}`);
       this.votes.set(vote, toIp);
     }
+    if (packet.type === 'update') this.checkUpdate(packet, toIp);
     if (sender.primaryId !== '' || isSameSet(sender.slots, NO_SLOTS)) return;
+    const last = this.claims.findLast(({ id }) => id === sender.id);
+    if (last?.configEpoch !== sender.configEpoch || !isSameSet(last.slots, sender.slots))
+      this.claims.push(sender);
     for (const [slot, { epoch, id }] of this.taken) {
       if (id !== sender.id || sender.configEpoch < epoch || !hasSlot(sender.slots, slot)) continue;
       this.moves.set(slot, epoch);
@@ -166,6 +173,18 @@ export class World {
     else if (owner !== sender.id && !this.takesEpochsAlone) {
       this.fault(`epoch ${sender.configEpoch} belongs to ${owner} and ${sender.id}`);
     }
+  }
+
+  /** An UPDATE makes its receiver delete keys, so it must not attribute a slot to an epoch in which it was not claimed. */
+  private checkUpdate(packet: Extract<Packet, { type: 'update' }>, toIp: string): void {
+    const { ownerEpoch, ownerId, ownerSlots } = packet;
+    const owner = this.nodes.find(({ state }) => state.myself.id === ownerId);
+    const invented = [...this.claims, ...(owner ? [owner.state.myself] : [])]
+      .filter(({ configEpoch, id }) => id === ownerId && configEpoch >= ownerEpoch)
+      .reduce((rest, { slots }) => without(rest, slots), ownerSlots);
+    const [slot] = slotsIn(invented);
+    if (slot !== undefined)
+      this.fault(`${toIp} is told that ${owner?.ip} has slot ${slot} in epoch ${ownerEpoch}`);
   }
 
   /** A replica follows no replica that it knows to be one. What it believes of others may be wrong for a while. */
