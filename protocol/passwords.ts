@@ -92,7 +92,7 @@ function passwordsAmong(words: readonly string[]): Set<number> {
     if (name === 'acl') return isPasswordRule(word);
     if (!hasOptions) return false;
     const hasUser = words[i - 2] === (name === 'migrate' ? 'auth2' : 'auth');
-    return hasUser || /(auth2?|pass|password)$/.test(words[i - 1] ?? '');
+    return hasUser || /(auth2?|pass|password|token)$/.test(words[i - 1] ?? '');
   };
   return new Set(words.flatMap((word, i) => (isPassword(word, i) ? [i] : [])));
 }

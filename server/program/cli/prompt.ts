@@ -116,8 +116,7 @@ export class Prompt implements LineSource {
   private remember(history: string[]): void {
     const [line = ''] = history;
     const words = wordsOf(line);
-    const maybeSecret =
-      words === null || passwordsIn(withoutCount(words)).length > 0 || /rest-token/i.test(line);
+    const maybeSecret = words === null || passwordsIn(withoutCount(words)).length > 0;
     if (maybeSecret) history.shift();
     else this.withHistoryFile((path) => appendFileSync(path, `${line}\n`, { mode: 0o600 }));
   }

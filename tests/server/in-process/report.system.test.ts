@@ -124,6 +124,7 @@ t.test('passwords are left out of requests that are refused, and of their errors
     'HELLO 3 SETNAME auth AUTH default hunter2',
     'HELLO 3 AUTH ada wrong AUTH default hunter2',
     'CONFIG SET maxmemory requirepass hunter2',
+    'CONFIG SET maxmemory rest-token hunter2',
     'CONFIG PUT masterauth hunter2',
     'ACL ADDUSER ada on >hunter2',
     'ACL DRYRUN default AUTH hunter2',
