@@ -59,7 +59,7 @@ export class Lifetime {
   /** Times the outages of DEBUG RESTART. */
   outageClock: Clock;
   /** Called when an outage begins and when it ends, unless the server fails to return. */
-  onOutage = (_isDown: boolean): void => {};
+  readonly outageListeners: ((isDown: boolean) => void)[] = [];
   /** Called for each engine of a restart, before it serves a request. */
   private readonly afterRestart: (() => unknown)[] = [];
   private endDelay = (): void => {};
@@ -167,7 +167,7 @@ export class Lifetime {
       this.endDelay = resolve;
     });
     const timer = downMs > 0 ? this.outageClock.after(downMs, this.endDelay) : null;
-    this.onOutage(true);
+    for (const listener of this.outageListeners) listener(true);
     const stopped = this.stop();
     if (isCrash) run.storage.endRestart(false);
     await stopped;
@@ -185,7 +185,7 @@ export class Lifetime {
     for (const free of reserved) free();
     if (lastClose === this.lastClose)
       await this.startAnew(isCrash ? 'files' : 'all', owner.saveRole());
-    this.onOutage(false);
+    for (const listener of this.outageListeners) listener(false);
   }
 
   /** Shortens an outage, and resolves when no restart is in progress. */

@@ -20,6 +20,7 @@ import {
   isHostName,
 } from '../../redirect/address.js';
 import type { PortRoute, Routes } from '../../redirect/routes.js';
+import { markDown } from '../../redirect/run-directory.js';
 import type { RunningServer } from './servers.js';
 
 /** In the same reserved block as the stand-ins of address-guard.ts. */
@@ -29,6 +30,7 @@ const PREFIX = '240.1.';
 export async function withClusterNames(
   routes: Routes,
   running: readonly RunningServer[],
+  run: string,
 ): Promise<Routes> {
   const ips = new Map<string, string>();
   const ports: PortRoute[] = [];
@@ -43,6 +45,7 @@ export async function withClusterNames(
       const address = { host, port: own[0]?.port ?? DEFAULT_PORT };
       for (const name of own.map((one) => hostKey(one.host))) ips.set(name, ips.get(name) ?? host);
       const to = await openPort(node, announced);
+      node.lifetime.outageListeners.push((isDown) => markDown(run, to, isDown));
       announced.set(node.port, address);
       // A client may pass the address on to another node, as in MIGRATE.
       node.listenAt(formatAddress(address));

@@ -56,7 +56,7 @@ export async function exec(given: readonly string[]): Promise<void> {
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
     const running = await startAll(file, args, join(run, 'data'));
-    const routes = await withClusterNames(routesOf(running, file, args, run), running);
+    const routes = await withClusterNames(routesOf(running, file, args, run), running, run);
     const hints = new Hints(run, tell);
     const summary = new RejectionSummary();
     const watch = (server: ValkeyServer) => {

@@ -83,7 +83,7 @@ export function onTimeline(
 /** An outage lasts in real time, because no client can advance a manual clock while its server is down. */
 export function prepareOutages({ lifetime, port }: ValkeyServer, run: string): void {
   lifetime.outageClock = new SystemClock();
-  lifetime.onOutage = (isDown) => markDown(run, port, isDown);
+  lifetime.outageListeners.push((isDown) => markDown(run, port, isDown));
 }
 
 function warnOfIgnoredSettings({ engine }: ValkeyServer, { sockets }: ListenPlan): void {

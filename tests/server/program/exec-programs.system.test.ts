@@ -142,6 +142,25 @@ t.test('a node of a cluster returns at its host name', OWN, async (t) => {
   t.matchStrict(await sh(exec('--programs'), script), { code: 0, words: /^1 1 1$/ });
 });
 
+t.test('no request reaches a process that takes the port behind a host name', OWN, async (t) => {
+  const client = `const { connect, createServer } = require('net');
+    const { ips, ports } = JSON.parse(process.env.VALKEY_TS_ROUTES);
+    const { to } = ports.find(({ host }) => host === ips.one);
+    const end = (text) => process.stdout.write(text, () => process.exit());
+    const ask = () => connect(6379, ips.one).on('data', end).on('error', ({ code }) => end(code));
+    const other = createServer((socket) => socket.end('other')).on('listening', ask);
+    other.on('error', () => setImmediate(() => other.listen(to, '127.0.0.1'))).listen(to, '127.0.0.1');`;
+  const { sh } = shellIn(t, {
+    'client.cjs': client,
+    [FILE]: { servers: [{ addresses: ['one'], shards: 1 }] },
+  });
+  const { words } = await sh(
+    exec('--programs'),
+    'redis-cli debug restart 3600000; $NODE client.cjs',
+  );
+  t.equal(words, 'ECONNREFUSED');
+});
+
 t.test('the standalone server rejects a restart', async (t) => {
   const port = await freePort();
   const script = `redis-server --port ${port} --enable-debug-command yes >log & up -p ${port}
