@@ -53,3 +53,21 @@ t.test('Deleting many values does not queue an object for each', async (t) => {
   for (let i = 0; i < 200; i++) await call('UNLINK', i);
   t.strictSame([lazyFree.pendingObjects, lazyFree.freedObjects], [64, 136]);
 });
+
+t.test('One timer slice frees as much as was written since the deletion', async (t) => {
+  const { arena, call, clock, copy, lazyFree } = await start(t, 10_000);
+  for (let i = 0; i < 60; i++) await copy(i);
+  const before = arena.usedBytes;
+  for (let i = 0; i < 60; i++) await call('UNLINK', i);
+  for (let i = 0; i < 60; i++) await copy(i);
+  t.equal(lazyFree.pendingObjects, 60);
+  const { slice } = lazyFree;
+  const growths = [];
+  lazyFree.slice = (...args) => {
+    const hasMore = slice.apply(lazyFree, args);
+    growths.push(arena.usedBytes - before);
+    return hasMore;
+  };
+  await clock.advance(100);
+  t.ok(growths[0] <= 16 * MB, `${growths[0]} bytes`);
+});

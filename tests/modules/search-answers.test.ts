@@ -1,5 +1,6 @@
 /** Queries that are easily given the answer to another question. */
 import t from 'tap';
+import { TermTally } from '../../modules/search/store/term-tally.js';
 import { floats, startWithSearch, wordsOf } from '../helpers/search.js';
 import { refusalOf } from '../helpers/server.js';
 
@@ -111,4 +112,21 @@ t.test('FT.AGGREGATE keeps the digits of numbers, and returns the distance of KN
     1,
     ['p', '1', 's', ''],
   ]);
+});
+
+t.test('a failed update does not hide the words of the next document', async (t) => {
+  const { keys, run } = await start(
+    t,
+    'FT.CREATE i SCHEMA title TEXT',
+    "HSET a title 'blue river'",
+  );
+  const { add } = TermTally.prototype;
+  const { restore } = t.capture(TermTally.prototype, 'add', function (term, amount, position) {
+    if (position === 1) throw new RangeError('Array buffer allocation failed');
+    add.call(this, term, amount, position);
+  });
+  await run('HSET a title sky');
+  restore();
+  await run('HSET b title blue');
+  t.matchStrict(await keys('blue'), /b$/);
 });

@@ -241,3 +241,14 @@ t.test('a rewrite as requests keeps pending entries above the last ID', async (t
   t.match(before.get('0 refilled'), '[1-0:c,5-0:c,7-0:c]');
   t.strictSame(contentsOf(server.engine), before);
 });
+
+t.test('a payload with a duplicate consumer is rejected', async (t) => {
+  const { call } = await startServer(t);
+  const restore = (...names: string[]) => {
+    const consumers = names.map((name) => `\x01${name}${'\0'.repeat(17)}`).join('');
+    const body = `${'\0'.repeat(9)}\x01\x01g\0\0\0\0\x02${consumers}`;
+    return call('RESTORE', 's', 0, dumpPayload(21, Buffer.from(body)), 'REPLACE');
+  };
+  t.equal(await restore('a', 'b'), 'OK');
+  t.equal(await refusalOf(restore('a', 'a')), 'ERR Bad data format');
+});
