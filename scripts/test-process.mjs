@@ -1,9 +1,7 @@
 // Runs the compiled test files that are its arguments in one process, one after the other. After each file it prints
 // a comment, by which test.mjs divides the output.
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { repeatsIn } from './test-repeats.mjs';
 
 // tap names the folders of `t.testdir` after the command line, which must be short and differ between processes.
 const files = process.argv.slice(2);
@@ -16,12 +14,7 @@ const teardowns = [];
 t.teardown = (undo) => teardowns.push(undo);
 t.setTimeout = () => {};
 
-const { test } = t;
 for (const file of files) {
-  if (process.env.OMIT_REPEATS) {
-    const isRepeat = repeatsIn(readFileSync(file, 'utf8'));
-    t.test = (...args) => (isRepeat(args.at(-1)) ? undefined : test(...args));
-  }
   t.jobs = 1;
   await import(pathToFileURL(file));
   while (!t.idle) await once(t, 'idle');

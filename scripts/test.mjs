@@ -2,14 +2,15 @@
 //
 //   test.mjs                 the quick tier, NAME.test.ts: the files share a few processes
 //   test.mjs --system        the system tier: NAME.system.test.ts, each in its own process, and the files that use `slowTest`
-//   test.mjs --long          the system tier and the quick tier's randomized tests, larger and with the source tree's seed
+//   test.mjs --long          the system tier and the quick files that use a seed, a run size or `slowTest`
 //   test.mjs --full          the long run with the largest sizes, and with every runner, installer and platform
+//   test.mjs --seeds 1-20    the files that use a seed, as in the long run, once for each seed
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
 //   test.mjs --grep PATTERN  only the top-level tests whose names match: `text` or `/text/i`
 //
 // The files use tap. Its own runner would put a module loader into each process, which doubles the time of most files.
 import { spawn } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -18,30 +19,35 @@ import { compile } from './compile.mjs';
 import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
-import { varies } from './test-repeats.mjs';
-import { seedOfSourceTree } from './test-seed.mjs';
+import { seedOfSourceTree, treeSeedsIn } from './test-seed.mjs';
+import { importersOf } from './test-selection.mjs';
 
 const USAGE =
-  'Usage: npm run test:file -- [--system] [--long] [--full] [--grep PATTERN] [FILE|DIRECTORY...]';
+  'Usage: npm run test:file -- [--system] [--long] [--full] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
 
 function readArguments() {
   const flag = { type: 'boolean' };
-  const options = { full: flag, long: flag, system: flag, grep: { type: 'string' } };
+  const text = { type: 'string' };
+  const options = { full: flag, long: flag, system: flag, grep: text, seeds: text };
   try {
     const { values, positionals: paths } = parseArgs({ options, allowPositionals: true });
     const missing = paths.find((path) => !existsSync(path));
     if (missing !== undefined) throw new Error(`No such file or directory: ${missing}`);
-    return { ...values, paths };
+    return {
+      ...values,
+      paths,
+      seeds: values.seeds === undefined ? null : treeSeedsIn(values.seeds),
+    };
   } catch (error) {
     console.error(`${error.message}\n${USAGE}`);
     process.exit(2);
   }
 }
 
-const { full: isFull, long: isLong = isFull, system: isSystemOnly, grep, paths } = readArguments();
+const { full: isFull, long, system: isSystemOnly, grep, paths, seeds } = readArguments();
+const isLong = long || isFull || seeds !== null;
 const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
-const omitsRepeats = isLong && !isFull && paths.length === 0;
-const treeSeed = isLong && (process.env.TREE_SEED ?? seedOfSourceTree());
+let treeSeed = isLong && (process.env.TREE_SEED ?? seedOfSourceTree());
 /** The time that one file may take. */
 const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
@@ -49,23 +55,27 @@ const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
 const MAX_FAILURE_LINES = 150;
 
 const isSystem = (file) => file.endsWith('.system.test.ts');
-const imports = (file, helper) => readFileSync(file, 'utf8').includes(`/${helper}.js'`);
-const grows = (file) => imports(file, 'long-run');
+const usersOf = (files, ...helpers) =>
+  importersOf(
+    helpers.map((name) => `tests/helpers/${name}.ts`),
+    files,
+  );
 const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 
-function isSelected(file) {
-  if (isLong) return isSystem(file) || varies(readFileSync(file, 'utf8'));
-  if (isSystemOnly) return isSystem(file) || imports(file, 'slow');
-  return paths.length > 0 || !isSystem(file);
+async function select(files) {
+  if (seeds !== null) return usersOf(files, 'seeded');
+  const quick = files.filter((file) => !isSystem(file));
+  if (!isLong && !isSystemOnly) return isQuickOnly ? quick : files;
+  const varying = await usersOf(quick, 'slow', ...(isLong ? ['seeded', 'long-run'] : []));
+  return files.filter((file) => isSystem(file) || varying.includes(file));
 }
 
 function testsIn(path) {
   if (!statSync(path).isDirectory()) return [relative('.', path)];
-  return readdirSync(path, { recursive: true })
+  const files = readdirSync(path, { recursive: true })
     .filter((file) => file.endsWith('.test.ts'))
-    .map((file) => relative('.', join(path, file)))
-    .filter(isSelected)
-    .sort();
+    .map((file) => relative('.', join(path, file)));
+  return select(files.sort());
 }
 
 /** Starts Node. `timer.refresh()` gives it the time of another file. */
@@ -79,7 +89,6 @@ function start(args, stdio, files = 1) {
       TAP_TIMEOUT: `${TIMEOUT_S * files}`,
       ...(isLong && { LONG_RUN: '1', TREE_SEED: treeSeed }),
       ...(isFull && { FULL_RUN: '1' }),
-      ...(omitsRepeats && { OMIT_REPEATS: '1' }),
       ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),
       ...(grep && { TAP_GREP: grep }),
     },
@@ -158,7 +167,7 @@ async function runTogether(files, report) {
 
 /** The files of each process, slowest process first. Which files meet does not depend on timing. */
 function processesFor(files) {
-  const alone = files.filter((file) => isSystem(file) || (isFull && grows(file)));
+  const alone = files.filter((file) => isSystem(file) || isFull);
   const shared = files.filter((file) => !alone.includes(file));
   return [
     ...alone.map((file) => [file]),
@@ -206,12 +215,23 @@ async function runAll(files) {
   return fail === 0 && pass > 0;
 }
 
-const files = (paths.length > 0 ? paths : ['tests']).flatMap(testsIn);
+/** Continues after a failure, because the next seed may find another bug. */
+async function runSeeds(files) {
+  const failed = [];
+  for (treeSeed of seeds) if (!(await runAll(files))) failed.push(treeSeed);
+  for (const seed of failed) console.log(`# failed: TREE_SEED=${seed}`);
+  console.log(`# ${seeds.length - failed.length} of ${seeds.length} seeds passed`);
+  return failed.length === 0;
+}
+
+async function run(files) {
+  if (seeds !== null) return runSeeds(files);
+  if (files.length !== 1) return runAll(files);
+  return (await start([compiled(files[0])], 'inherit').status) === 0;
+}
+
+const files = (await Promise.all((paths.length > 0 ? paths : ['tests']).map(testsIn))).flat();
 installFor(files.some(isSystem) ? 'slow' : 'quick');
 await Promise.all([compile(), bundleFor(files)]);
 if (paths.length === 0 && !isQuickOnly) process.env.TEST_TARBALL = packOnce();
-const isOk =
-  files.length === 1
-    ? (await start([compiled(files[0])], 'inherit').status) === 0
-    : await runAll(files);
-process.exitCode = isOk ? 0 : 1;
+process.exitCode = (await run(files)) ? 0 : 1;

@@ -1,43 +1,37 @@
-/** The long run must omit only those tests that `npm test` runs in the same form. */
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import t from 'tap';
+import { temporaryFolder } from './helpers/program.js';
 
-const { repeatsIn } = await import(new URL('../../scripts/test-repeats.mjs', import.meta.url).href);
+const script = (name) => import(new URL(`../../scripts/${name}.mjs`, import.meta.url).href);
+const { importersOf } = await script('test-selection');
+const { treeSeedsIn } = await script('test-seed');
 
-const importOf = (name: string, helper: string) => `import { ${name} } from "./${helper}.js";`;
-const COMPILED_FILE = `
-${importOf('LONG_RUN_ONLY, runSize', 'long-run')}
-${importOf('seeded', 'seeded')}
-${importOf('slowTest', 'slow')}
-const ROUNDS = runSize(1, 9);
-t.test("a", () => plain());
-t.test("b", () => seeded());
-t.test("c", () => indirect());
-t.test("d", LONG_RUN_ONLY, () => deferred());
-slowTest("e", () => slow());
-for (let i = 0; i < ROUNDS; i++) {
-  t.test("f", () => inLoop());
-}
-async function indirect() {
-  return ROUNDS;
-}
-function declare(size) {
-  t.test("g", () => inFunction());
-}
-declare(ROUNDS);
-`;
+t.test('a file is selected however it imports a helper', async (t) => {
+  const root = temporaryFolder(t);
+  const sources = {
+    helper: 'export const seed = 1;',
+    direct: 'export { seed as other } from "./helper.js";',
+    indirect: "import './direct.js';",
+    dynamic: "await import('./helper.js');",
+    unrelated: "import 'tap'; // import './helper.js';",
+  };
+  const pathOf = (name) => join(root, `${name}.ts`);
+  for (const [name, text] of Object.entries(sources)) writeFileSync(pathOf(name), text);
+  const [helper, ...files] = Object.keys(sources).map(pathOf);
+  const selected = await importersOf([helper], files, root);
+  t.strictSame(
+    selected.map((file) => basename(file, '.ts')),
+    ['direct', 'indirect', 'dynamic'],
+  );
+});
 
-t.test('a test is a repeat only if it uses no seed, size or slowTest', async (t) => {
-  const isRepeat = repeatsIn(COMPILED_FILE);
-  t.equal(isRepeat('() => plain()'), true);
-  for (const name of [
-    'seeded',
-    'indirect',
-    'deferred',
-    'slow',
-    'inLoop',
-    'inFunction',
-    'unknown',
-  ]) {
-    t.equal(isRepeat(`() => ${name}()`), false, name);
-  }
+t.test('the runs of a range use separate seeds', async (t) => {
+  const env = { ...process.env, SEED: undefined };
+  t.intercept(process, 'env', { value: env });
+  t.strictSame(treeSeedsIn('9-11'), [90_009, 100_010, 110_011]);
+  t.strictSame(treeSeedsIn('2'), [20_002]);
+  for (const range of ['', '3-1', '1..2', '100000']) t.throws(() => treeSeedsIn(range), /a range/);
+  env.SEED = '1';
+  t.throws(() => treeSeedsIn('1'), /combined with SEED/);
 });

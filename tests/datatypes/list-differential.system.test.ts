@@ -8,9 +8,9 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { needReference } from '../helpers/reference.js';
+import { SEED } from '../helpers/seeded.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_122);
 const COUNT = Number(process.env.COUNT ?? 1000);
 const BATCH = 50;
 const KEYS = ['a', 'b', 'c'];

@@ -6,7 +6,7 @@ import { peek } from '../helpers/contents.js';
 import { startForLines } from '../helpers/lines.js';
 import { runSize } from '../helpers/long-run.js';
 import { beginSnapshot, loadBytes, MemorySink } from '../helpers/rdb.js';
-import { oneOf } from '../helpers/seeded.js';
+import { oneOf, SEED } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
 
@@ -150,8 +150,6 @@ t.test('load() and dump() know path hashes', async (t) => {
   t.strictSame(server.dump(), data);
   t.throws(() => server.load({ k: pathHash({ p: 'x' }) }), /the fields of a path/);
 });
-
-const SEED = Number(process.env.SEED ?? 92);
 
 slowTest(`path hashes and their copies agree with a model, SEED=${SEED}`, async (t) => {
   const { call, server } = await startServer(t);

@@ -16,9 +16,9 @@ import { needReference } from '../helpers/reference.js';
 import { helpSyntax } from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
+import { SEED } from '../helpers/seeded.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_223);
 const COUNT = Number(process.env.COUNT ?? runSize(100, 600));
 const DATABASES = 4;
 const MAX_REPORTED = 6;

@@ -49,10 +49,10 @@ import {
   SORTED_SET_POOLS,
 } from '../helpers/request-pools.js';
 import { SCRIPT_POOLS, SCRIPT_TEMPLATES, SCRIPT_WEIGHTS } from '../helpers/script-requests.js';
+import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_121);
 const COUNT = Number(process.env.COUNT ?? runSize(3000, 20_000));
 const BATCH = 100;
 const MAX_REPORTED = 8;

@@ -27,10 +27,10 @@ import {
   oneOf,
   SORTED_SET_POOLS,
 } from '../helpers/request-pools.js';
+import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_122);
 const COUNT = Number(process.env.COUNT ?? runSize(1500, 6_000));
 const MAX_REPORTED = Number(process.env.MOST ?? 8);
 /** The largest accepted difference between two times. ms. */

@@ -14,10 +14,10 @@ import { closing } from '../helpers/closing.js';
 import { withoutConsumers } from '../helpers/known-faults.js';
 import { runSize } from '../helpers/long-run.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
+import { SEED } from '../helpers/seeded.js';
 import { playSteps, type Step } from '../helpers/several-clients.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_121);
 const COUNT = Number(process.env.COUNT ?? runSize(1000, 4000));
 const CLIENTS = 6;
 const MAX_REPORTED = 6;

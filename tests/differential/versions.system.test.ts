@@ -12,11 +12,11 @@ import { runSize } from '../helpers/long-run.js';
 import { needVersion } from '../helpers/reference.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { oneOf } from '../helpers/request-pools.js';
+import { SEED } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 import { REQUESTS, wordsOf } from '../helpers/version-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_229);
 const COUNT = Number(process.env.COUNT ?? runSize(2000, 2000, 5000));
 
 /** A key for each group of commands. All names and values are spelled like options. */

@@ -6,6 +6,7 @@
 import t from 'tap';
 import { closing } from '../helpers/closing.js';
 import { runSize } from '../helpers/long-run.js';
+import { SEED } from '../helpers/seeded.js';
 import { Laboratory } from './laboratory.js';
 import { report } from './report.js';
 import { shrink } from './shrink.js';
@@ -14,7 +15,6 @@ import { ask, type Step } from './step.js';
 import { brokenPromise, end } from './trial.js';
 import { STEP_WATCHERS } from './watchers.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_217);
 const COUNT = Number(process.env.COUNT ?? runSize(3, 10, 25));
 /** The number of shorter trials to try when a trial fails. */
 const ATTEMPTS = 200;

@@ -2,7 +2,7 @@
 import type { Random } from '../../datatypes/random.js';
 import type { CommandSpec } from '../../protocol/spec.js';
 import { COMMANDS } from '../../server/commands/index.js';
-import { oneOf } from '../helpers/seeded.js';
+import { oneOf } from '../helpers/one-of.js';
 import { Requests, type Words } from '../simulation/requests.js';
 
 /** These stop the server or its replies, or make it connect to others. */

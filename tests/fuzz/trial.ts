@@ -2,7 +2,7 @@
 import type { Random } from '../../datatypes/random.js';
 import { traceOf } from '../../protocol/thrown.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
-import { oneOf } from '../helpers/seeded.js';
+import { oneOf } from '../helpers/one-of.js';
 import type { Attacker, Means } from './attackers.js';
 import { keysForType } from './keys.js';
 import { Stage } from './stage.js';

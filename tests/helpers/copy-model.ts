@@ -7,7 +7,7 @@ import { SystemDisk } from '../../persistence/disk.js';
 import { Background } from '../../server/context/background.js';
 import { peek } from './contents.js';
 import { closeWithoutLeaks } from './leaks.js';
-import { oneOf } from './seeded.js';
+import { oneOf } from './one-of.js';
 
 /** Each time that a server updates its date, a millisecond has passed. */
 export class MovingClock extends ManualClock {

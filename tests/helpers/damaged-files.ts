@@ -4,8 +4,8 @@ import type { Random } from '../../datatypes/random.js';
 import { Type } from '../../datatypes/store/entry.js';
 import { dumpPayload } from './dump-payload.js';
 import { OLD_VALUES } from './old-values.js';
+import { oneOf } from './one-of.js';
 import { dumpedValue, dumpedValues, type FileKey, fileOf } from './rdb.js';
-import { oneOf } from './seeded.js';
 import type { StartedServer } from './server.js';
 import { makeVariedData } from './varied-data.js';
 

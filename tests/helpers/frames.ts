@@ -1,6 +1,6 @@
 /** Valid and malformed requests, as byte strings, for tests of the protocol. */
 import type { Random } from '../../datatypes/random.js';
-import { oneOf } from './seeded.js';
+import { oneOf } from './one-of.js';
 
 const LONG = 'x'.repeat(70_000);
 const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;

@@ -1,7 +1,7 @@
 /** Random requests in the syntax that only Redis has, for the fuzzer and the simulation. */
 import type { Random } from '../../datatypes/random.js';
 import { jsonRequest } from './module-requests.js';
-import { oneOf } from './seeded.js';
+import { oneOf } from './one-of.js';
 
 const SEGMENTS = [
   ...['.a', '.b', '.list', '..a', '..*', '.*', '[0]', '[-1]', "['a',0,*]", '[::-1]', '[1::2]'],

@@ -1,6 +1,6 @@
 /** Requests that define indexes and aliases, with names that are keywords, empty, binary, or hold blanks. */
 import type { Random } from '../../datatypes/random.js';
-import { oneOf } from './seeded.js';
+import { oneOf } from './one-of.js';
 
 const KEYWORDS =
   'as sortable unf weight nostem separator casesensitive withsuffixtrie nosuffixtrie text tag numeric vector schema noindex indexmissing phonetic geo';

@@ -1,6 +1,6 @@
 /** Random documents and queries for the search module, with what each query matches by brute force. */
 import type { Random } from '../../datatypes/random.js';
-import { oneOf } from './seeded.js';
+import { oneOf } from './one-of.js';
 
 export const SCHEMA =
   'SCHEMA a TEXT WITHSUFFIXTRIE b TEXT NOSTEM t TAG n NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2'.split(

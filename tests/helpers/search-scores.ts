@@ -1,5 +1,5 @@
 /** Random ranked queries, and a naive scorer that reads every word of every document. */
-import { oneOf } from './seeded.js';
+import { oneOf } from './one-of.js';
 
 /** A document has a list of words for some of these fields. `c` is not stemmed. */
 const FIELDS = ['a', 'b', 'c'];

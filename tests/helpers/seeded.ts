@@ -27,7 +27,5 @@ export function seeded(t: Test): Random {
   return new Random(SEED);
 }
 
-/** A random element of a list. */
-export function oneOf<T>(random: Random, list: readonly T[]): T {
-  return list[random.int(list.length)] as T;
-}
+// Code that needs no seed imports this from its own file, because `--seeds` runs every importer of this one.
+export { oneOf } from './one-of.js';

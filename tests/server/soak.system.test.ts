@@ -10,9 +10,9 @@ import t from 'tap';
 import { Random } from '../../datatypes/random.js';
 import type { LocalConnection, ReplyValue } from '../../server/index.js';
 import { runSize } from '../helpers/long-run.js';
+import { SEED } from '../helpers/seeded.js';
 import { type StartedServer, startServer } from '../helpers/server.js';
 
-const SEED = Number(process.env.SEED ?? 20_261_121);
 const COUNT = Number(process.env.COUNT ?? runSize(20_000, 100_000, 300_000));
 const CLIENTS = 200;
 const QUEUES = 12;

@@ -10,9 +10,9 @@ import {
   seriesRequest,
   sketchRequest,
 } from '../helpers/module-requests.js';
+import { oneOf } from '../helpers/one-of.js';
 import { redisCoreRequest, redisJsonRequest } from '../helpers/redis-requests.js';
 import { definitionRequest } from '../helpers/search-definitions.js';
-import { oneOf } from '../helpers/seeded.js';
 
 /** A request, as byte strings. */
 export type Words = string[];

@@ -1,6 +1,6 @@
 /** Settings that are drawn at random, for each server by itself: none of them may make its copy of the data differ. */
 import type { Random } from '../../datatypes/random.js';
-import { oneOf } from '../helpers/seeded.js';
+import { oneOf } from '../helpers/one-of.js';
 
 const YES_NO = ['yes', 'no'];
 

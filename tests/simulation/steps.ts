@@ -2,7 +2,7 @@
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { peek } from '../helpers/contents.js';
-import { oneOf } from '../helpers/seeded.js';
+import { oneOf } from '../helpers/one-of.js';
 import { LEDGER_DATABASE, LEDGER_KEYS } from './ledger.js';
 import { type Machine, PORT } from './machine.js';
 import { DATABASES, Requests, TAGS, type Words, writeSpecs } from './requests.js';

@@ -19,7 +19,7 @@ import { Random } from '../../datatypes/random.js';
 import { LocalNetwork } from '../../server/in-process/network/local-network.js';
 import type { Server } from '../../server/server.js';
 import { type Contents, contentsOf, differenceOf, peek } from '../helpers/contents.js';
-import { oneOf } from '../helpers/seeded.js';
+import { oneOf } from '../helpers/one-of.js';
 import { SkewedClock, Timeline } from './clock.js';
 import { LEDGER_DATABASE, LEDGER_KEYS, Ledger } from './ledger.js';
 import { BUS_PORT, Machine, PORT, type Site } from './machine.js';

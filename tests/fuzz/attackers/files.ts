@@ -3,7 +3,7 @@
  */
 import { damaged } from '../../helpers/damage.js';
 import { randomFile } from '../../helpers/damaged-files.js';
-import { oneOf } from '../../helpers/seeded.js';
+import { oneOf } from '../../helpers/one-of.js';
 import { encodeRequest } from '../../helpers/wire.js';
 import type { Attacker, Means } from '../attackers.js';
 import { CONFIG_FILE, CONFIGURATION } from '../stage.js';

@@ -8,7 +8,7 @@ import {
   seriesRequest,
   sketchRequest,
 } from '../../helpers/module-requests.js';
-import { oneOf } from '../../helpers/seeded.js';
+import { oneOf } from '../../helpers/one-of.js';
 import type { Attacker, Means } from '../attackers.js';
 import { ask, type Words } from '../step.js';
 

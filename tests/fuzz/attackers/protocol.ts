@@ -1,7 +1,7 @@
 /** Requests with damaged bytes or wrong lengths, split into reads at random places. */
 import type { Random } from '../../../datatypes/random.js';
 import { damaged } from '../../helpers/damage.js';
-import { oneOf } from '../../helpers/seeded.js';
+import { oneOf } from '../../helpers/one-of.js';
 import { encodeRequest } from '../../helpers/wire.js';
 import type { Attacker, Means } from '../attackers.js';
 import { send } from '../step.js';

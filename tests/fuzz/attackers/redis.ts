@@ -4,12 +4,12 @@ import { finishDump } from '../../../persistence/rdb/dump-payload.js';
 import { RdbWriter } from '../../../persistence/rdb/writer.js';
 import { damaged } from '../../helpers/damage.js';
 import { jsonText } from '../../helpers/module-requests.js';
+import { oneOf } from '../../helpers/one-of.js';
 import {
   REDIS_PAYLOADS,
   redisCoreRequest,
   redisJsonRequest,
 } from '../../helpers/redis-requests.js';
-import { oneOf } from '../../helpers/seeded.js';
 import type { Attacker, Means } from '../attackers.js';
 import { keysFor } from '../keys.js';
 import { CONFIG_FILE, CONFIGURATION } from '../stage.js';

@@ -1,6 +1,6 @@
 /** Lua: random programs, random requests by `redis.call`, and library functions with unusual arguments. */
 import { brokenProgram, randomProgram, tableProgram } from '../../helpers/lua-programs.js';
-import { oneOf } from '../../helpers/seeded.js';
+import { oneOf } from '../../helpers/one-of.js';
 import type { Attacker, Means } from '../attackers.js';
 import { ask, event, type Step, type Words } from '../step.js';
 

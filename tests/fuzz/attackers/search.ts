@@ -1,8 +1,8 @@
 /** Requests of the search module, often with a damaged schema, query or expression, and writes to its documents. */
 
 import { damaged } from '../../helpers/damage.js';
+import { oneOf } from '../../helpers/one-of.js';
 import { randomExpression, randomFields, randomQuery, SCHEMA } from '../../helpers/search-model.js';
-import { oneOf } from '../../helpers/seeded.js';
 import type { Attacker, Means } from '../attackers.js';
 import { CONFIG_FILE, CONFIGURATION } from '../stage.js';
 import { ask, event, type Words } from '../step.js';

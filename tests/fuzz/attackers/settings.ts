@@ -1,5 +1,5 @@
 /** CONFIG SET of all parameters to valid values, and a disk that is sometimes full. */
-import { oneOf } from '../../helpers/seeded.js';
+import { oneOf } from '../../helpers/one-of.js';
 import type { Attacker, Means } from '../attackers.js';
 import { ask, event, type Step } from '../step.js';
 

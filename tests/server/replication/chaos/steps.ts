@@ -2,7 +2,7 @@
 import type { Random } from '../../../../datatypes/random.js';
 import { randomRequests } from '../../../fuzz/requests.js';
 import { storedFacts } from '../../../helpers/command-facts.js';
-import { oneOf } from '../../../helpers/seeded.js';
+import { oneOf } from '../../../helpers/one-of.js';
 
 /** Servers and clients are numbers: the run takes them modulo how many there are. */
 export type Step =

@@ -1,0 +1,30 @@
+// Selects whole test files by the helpers that they import, as the compiler resolves those imports.
+import { relative, resolve, sep } from 'node:path';
+
+/** Returns the files that import one of the modules, directly or through other modules under `root`. */
+export async function importersOf(modules, files, root = 'tests') {
+  const { build } = await import('esbuild');
+  const isUnderRoot = ({ path, resolveDir }) =>
+    path.startsWith('.') && resolve(resolveDir, path).startsWith(resolve(root) + sep);
+  const setup = ({ onResolve }) =>
+    onResolve({ filter: /./ }, (args) => (isUnderRoot(args) ? undefined : { external: true }));
+  const contents = files
+    .map((file) => `import ${JSON.stringify(`./${relative('.', file)}`)};`)
+    .join('');
+  const { metafile } = await build({
+    stdin: { contents, resolveDir: '.' },
+    plugins: [{ name: 'only-tests', setup }],
+    bundle: true,
+    format: 'esm',
+    metafile: true,
+    write: false,
+    logLevel: 'error',
+  });
+  const edges = Object.entries(metafile.inputs).flatMap(([importer, { imports }]) =>
+    imports.map(({ path }) => [resolve(importer), resolve(path)]),
+  );
+  const found = new Set(modules.map((module) => resolve(module)));
+  for (const module of found)
+    for (const [importer, imported] of edges) if (imported === module) found.add(importer);
+  return files.filter((file) => found.has(resolve(file)));
+}
