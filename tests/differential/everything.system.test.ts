@@ -13,7 +13,7 @@ import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
 import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
-import { runSize } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -619,11 +619,15 @@ const VALKEY: Peer = {
 
 for (const peer of [VALKEY, REDIS]) {
   t.test(`${COUNT} random requests get the replies of ${peer.name}, SEED=${SEED}`, (t) =>
-    compare(t, peer),
+    compare(t, peer, SEED),
   );
 }
 
-async function compare(t: Test, peer: Peer): Promise<void> {
+t.test('a seed that trims part of a stream node with ACKED', FULL_RUN_ONLY, (t) =>
+  compare(t, REDIS, 180_979_152),
+);
+
+async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
   const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);
   const reference = await peer.start(t, settings);
   if (reference === null) return;
@@ -647,7 +651,7 @@ async function compare(t: Test, peer: Peer): Promise<void> {
   ];
   for (const wire of [ours, reference.wire]) await ask(wire, afresh);
   const names = new Set(bulks(list));
-  const random = new Random(SEED);
+  const random = new Random(seed);
   const generator = new RequestGenerator({
     ...{
       random,

@@ -87,6 +87,9 @@ class Trim {
   private readonly place = new RecordPlace();
   /** Entries at the beginning that are to go, and are still there. */
   private leading = 0;
+  private removed = 0;
+  /** The base ID of the last node that was found to be within LIMIT. */
+  private admittedNode: StreamId | null = null;
 
   constructor(call: Call, stream: Stream) {
     this.call = call;
@@ -96,10 +99,7 @@ class Trim {
   /** Returns the number of entries that it has removed. */
   run(mode: Mode, options: TrimOptions): number {
     const { stream } = this;
-    const { length } = stream;
-    const end = options.approximate ? this.endOfWholeNodes(options) : null;
     const isCandidate = (id: StreamId) => {
-      if (end !== null && id.compare(end) >= 0) return false;
       if (mode === 'acked' && isUnread(stream, id)) return false;
       if (options.strategy !== Strategy.maxLength) return id.compare(options.minId) < 0;
       return stream.length - this.leading > options.maxLength;
@@ -107,11 +107,12 @@ class Trim {
     const id = new StreamId();
     const cursor = new StreamCursor(stream.node).begin(stream, id, new StreamId().toMax(), false);
     while (cursor.next() && isCandidate(id.copy(cursor.node.id))) {
-      if (mode === 'delref') this.acknowledge(id);
-      else if (this.isPending(id)) {
-        this.deleteAcknowledgedAfter(id, isCandidate);
+      if (mode === 'acked' && this.isPending(id)) {
+        this.deleteAcknowledgedAfter(id, isCandidate, options.limit);
         break;
       }
+      if (!this.countRemoval(options.limit)) break;
+      if (mode === 'delref') this.acknowledge(id);
       this.leading++;
     }
     if (this.leading > 0) {
@@ -119,14 +120,19 @@ class Trim {
       trimStream(stream, { ...noTrimming(), strategy: Strategy.maxLength, maxLength, limit: 0 });
       this.propagate('XTRIM', 'MAXLEN', String(maxLength));
     }
-    return length - stream.length;
+    return this.removed;
   }
 
   /** Entries after a pending one cannot be trimmed from the front, so they are deleted individually. */
-  private deleteAcknowledgedAfter(pending: StreamId, isCandidate: (id: StreamId) => boolean): void {
+  private deleteAcknowledgedAfter(
+    pending: StreamId,
+    isCandidate: (id: StreamId) => boolean,
+    limit: number,
+  ): void {
     checkEntries(this.stream, pending, (id) => {
       if (!isCandidate(id)) return false;
       if (!this.isPending(id)) {
+        if (!this.countRemoval(limit)) return false;
         deleteEntry(this.stream, id);
         this.propagate('XDEL', id.toString());
       }
@@ -134,22 +140,18 @@ class Trim {
     });
   }
 
-  /** The start of the first node that `~` would keep with KEEPREF, or null if it would keep none. */
-  private endOfWholeNodes({ limit, maxLength, minId, strategy }: TrimOptions): StreamId | null {
-    const { length, node, nodes } = this.stream;
-    let count = 0;
-    for (let more = nodes.toFirst(this.place); more; more = nodes.next(this.place)) {
-      nodes.readId(this.place, node.base);
-      node.open(nodes.word(this.place, 0));
-      const next = count + node.count;
-      const isWhole =
-        strategy === Strategy.maxLength
-          ? length - next >= maxLength
-          : node.last() && node.id.compare(minId) < 0;
-      if (!isWhole || (limit !== 0 && next > limit)) return new StreamId().copy(node.base);
-      count = next;
+  /**
+   * Counts the entry at `stream.node`, or returns false if removing its whole node could exceed the limit. In these
+   * modes, that limit is the only effect of `~`.
+   */
+  private countRemoval(limit: number): boolean {
+    const { base, count } = this.stream.node;
+    if (limit > 0 && this.admittedNode?.compare(base) !== 0) {
+      if (this.removed + count > limit) return false;
+      this.admittedNode = new StreamId().copy(base);
     }
-    return null;
+    this.removed++;
+    return true;
   }
 
   private isPending(id: StreamId): boolean {

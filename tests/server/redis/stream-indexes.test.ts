@@ -16,7 +16,7 @@ function randomRequest(random, lastId: number): string {
       `XREADGROUP GROUP ${reader} ${oneOf(random, ['', '', 'NOACK '])}STREAMS x >`,
       `XREADGROUP GROUP ${reader} COUNT ${random.int(4)} CLAIM ${random.int(20)} STREAMS x >`,
       `XACK x ${group} ${id()} ${id()}`,
-      `XTRIM x ACKED ${oneOf(random, [`MAXLEN ${random.int(15)}`, `MINID ${id()}`, 'MAXLEN ~ 2'])}`,
+      `XTRIM x ACKED ${oneOf(random, [`MAXLEN ${random.int(15)}`, `MINID ${id()}`, `MAXLEN ~ 2 LIMIT ${lastId % 7}`])}`,
     ]);
   }
   return oneOf(random, [
@@ -57,6 +57,24 @@ slowTest(
     }
   },
 );
+
+t.test('with DELREF and ACKED, ~ only limits the number of removed entries', async (t) => {
+  const config = { 'stream-node-max-entries': 3 };
+  const { run } = await startWithSeries(t, { emulate: 'redis', config });
+  // The remaining IDs are those of Redis 8.8.
+  for (const [acknowledged, trim, remaining] of [
+    ['1', 'MINID ~ 2 ACKED', '2345678'],
+    ['1', 'MAXLEN ~ 3 DELREF', '678'],
+    ['1', 'MAXLEN ~ 3 LIMIT 5 DELREF', '45678'],
+    ['1 3 4 5 7', 'MAXLEN ~ 0 LIMIT 5 ACKED', '2678'],
+    ['4 5 6 7', 'MAXLEN ~ 0 LIMIT 4 ACKED', '12378'],
+  ]) {
+    await run('DEL x; XGROUP CREATE x g 0 MKSTREAM');
+    for (let id = 1; id <= 8; id++) await run(`XADD x ${id} f v`);
+    await run(`XREADGROUP GROUP g c STREAMS x >; XACK x g ${acknowledged}; XTRIM x ${trim}`);
+    t.equal((await run('XRANGE x - +')).map(([id]) => id[0]).join(''), remaining, trim);
+  }
+});
 
 t.test('CLAIM finds a pending ID that was trimmed and then added again', async (t) => {
   const { run } = await startWithSeries(t, { emulate: 'redis' });
