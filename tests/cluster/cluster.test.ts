@@ -242,12 +242,14 @@ for (const [name, event] of Object.entries(AFTER_MISSED_MIGRATION)) {
     world.cut(replica, target, true);
     change(target, (state) => takeSlots(state, [0]));
     world.time.advance(100);
+    change(source, broadcastPong);
+    world.time.advance(100);
+    world.cut(source, target, true);
     change(source, bumpEpoch);
     world.time.advance(1000);
-    world.cut(replica, source, true);
     event(world, replica);
     world.bus.heal();
-    world.cut(replica, source, true);
+    for (const node of [replica, target]) world.cut(node, source, true);
     world.time.advance(2000);
     world.calm();
     world.time.advance(5000);
