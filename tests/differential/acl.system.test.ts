@@ -10,10 +10,17 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { storedFacts } from '../helpers/command-facts.js';
-import { runSize } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
-import { helpSyntax } from '../helpers/reply-comparison.js';
+import {
+  type Comparison,
+  dumped,
+  helpSyntax,
+  nearEach,
+  sorted,
+  unordered,
+} from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
 import { SEED } from '../helpers/seeded.js';
@@ -134,11 +141,34 @@ function denials(reply: Buffer): string {
     .join(' ');
 }
 
-t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, async (t) => {
+/** Allowed commands whose replies depend on the order of a hash table, or on the time. Errors must still be identical. */
+const LOOSE_REPLIES: readonly (readonly [RegExp, Comparison])[] = [
+  [/^dump$/i, dumped],
+  [/^(keys|hgetall|hkeys|hvals|smembers|sdiff|sinter|sunion)$/i, unordered],
+  [/^sort(_ro)?$/i, sorted],
+  [/^h?(ttl|expiretime)$/i, nearEach(10)],
+  [/^h?p(ttl|expiretime)$/i, nearEach(10_000)],
+];
+
+function isSameReply(ours: string, real: string, words: Words): boolean {
+  if (helpSyntax(ours) === helpSyntax(real)) return true;
+  if (ours.startsWith('-') || real.startsWith('-')) return false;
+  const request = words[0] === 'EVAL' ? words.slice(3) : words;
+  return LOOSE_REPLIES.some(
+    ([names, loose]) => names.test(request[0]) && loose.same(ours, real, request),
+  );
+}
+
+t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, (t) =>
+  compareUsers(t, SEED),
+);
+t.test('a seed that dumps an unordered set', FULL_RUN_ONLY, (t) => compareUsers(t, 20_002));
+
+async function compareUsers(t, seed: number): Promise<void> {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);
   if (reference === null) return;
   const server = closing(t, await createServer({ seed: 1, config: { databases: DATABASES } }));
-  const random = new Random(SEED);
+  const random = new Random(seed);
   const generator = new RequestGenerator({
     random,
     facts: storedFacts(),
@@ -173,7 +203,7 @@ t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, async (
   ): Promise<void> => {
     const bytes = words.map((word) => Buffer.from(word, 'latin1'));
     const [found, expected] = [view(await ours.send(bytes)), view(await real.send(bytes))];
-    if (helpSyntax(found) !== helpSyntax(expected) && reported++ < MAX_REPORTED)
+    if (!isSameReply(found, expected, words) && reported++ < MAX_REPORTED)
       t.equal(found, expected, words.join(' '));
   };
   for (let i = 0; i < COUNT; i++) {
@@ -204,4 +234,4 @@ t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, async (
     for (const client of clients) client.close();
   }
   t.equal(reported, 0, 'all replies are the same');
-});
+}
