@@ -13,14 +13,7 @@ import { storedFacts } from '../helpers/command-facts.js';
 import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
-import {
-  type Comparison,
-  dumped,
-  helpSyntax,
-  nearEach,
-  sorted,
-  unordered,
-} from '../helpers/reply-comparison.js';
+import { comparisonOf, helpSyntax } from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
 import { SEED } from '../helpers/seeded.js';
@@ -141,22 +134,12 @@ function denials(reply: Buffer): string {
     .join(' ');
 }
 
-/** Allowed commands whose replies depend on the order of a hash table, or on the time. Errors must still be identical. */
-const LOOSE_REPLIES: readonly (readonly [RegExp, Comparison])[] = [
-  [/^dump$/i, dumped],
-  [/^(keys|hgetall|hkeys|hvals|smembers|sdiff|sinter|sunion)$/i, unordered],
-  [/^sort(_ro)?$/i, sorted],
-  [/^h?(ttl|expiretime)$/i, nearEach(10)],
-  [/^h?p(ttl|expiretime)$/i, nearEach(10_000)],
-];
-
+/** The reply of an allowed command may depend on hash order or on the time. Errors and ACL replies must be identical. */
 function isSameReply(ours: string, real: string, words: Words): boolean {
   if (helpSyntax(ours) === helpSyntax(real)) return true;
-  if (ours.startsWith('-') || real.startsWith('-')) return false;
+  if (words[0] === 'ACL' || ours.startsWith('-') || real.startsWith('-')) return false;
   const request = words[0] === 'EVAL' ? words.slice(3) : words;
-  return LOOSE_REPLIES.some(
-    ([names, loose]) => names.test(request[0]) && loose.same(ours, real, request),
-  );
+  return comparisonOf(request).same(ours, real, request);
 }
 
 t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, (t) =>

@@ -18,23 +18,12 @@ import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import {
-  type Comparison,
-  clientLines,
+  comparisonOf,
   dumped,
   exact,
   helpSyntax,
-  information,
-  kind,
-  logged,
   moments,
   near,
-  nearEach,
-  parameters,
-  scanned,
-  shape,
-  sorted,
-  spans,
-  unordered,
 } from '../helpers/reply-comparison.js';
 import { type Pool, RequestGenerator, type Words } from '../helpers/request-generator.js';
 import {
@@ -309,73 +298,6 @@ const POOLS: Readonly<Record<string, Pool>> = {
   'memory|usage.count': oneOf('0', '5', '-1', 'x', ''),
   section: oneOf('server', 'keyspace', 'stats', 'all', 'default', 'everything', 'nothing', ''),
 };
-
-/** Comparisons for replies that may differ in some bytes. */
-const COMPARISONS: Readonly<Record<string, Comparison>> = {
-  keys: unordered,
-  dump: dumped,
-  smembers: unordered,
-  sinter: unordered,
-  sunion: unordered,
-  sdiff: unordered,
-  sort: sorted,
-  sort_ro: sorted,
-  spop: unordered,
-  srandmember: unordered,
-  sscan: scanned,
-  zrandmember: kind,
-  zscan: scanned,
-  scan: scanned,
-  hgetall: unordered,
-  hkeys: unordered,
-  hvals: unordered,
-  hscan: scanned,
-  hrandfield: kind,
-  httl: nearEach(30),
-  hpttl: nearEach(30_000),
-  hexpiretime: nearEach(30),
-  hpexpiretime: nearEach(30_000),
-  // The reply contains all commands, and Valkey has more as yet.
-  command: kind,
-  ttl: near(30),
-  pttl: near(30_000),
-  expiretime: near(30),
-  pexpiretime: near(30_000),
-  'object|idletime': kind,
-  'object|freq': kind,
-  // A reply that is still being sent may reference the value too.
-  'object|refcount': kind,
-  time: shape,
-  lastsave: shape,
-  'debug|help': kind,
-  'acl|help': kind,
-  'acl|cat': kind,
-  'acl|log': kind,
-  'acl|genpass': kind,
-  'memory|usage': kind,
-  'memory|stats': kind,
-  'memory|malloc-stats': kind,
-  info: information,
-  hello: shape,
-  'client|id': shape,
-  'client|info': clientLines,
-  'client|list': clientLines,
-  'config|get': parameters,
-  'debug|object': kind,
-  'debug|sdslen': kind,
-  'slowlog|get': logged,
-  'commandlog|get': logged,
-  xpending: spans,
-  'xinfo|consumers': spans,
-  'xinfo|stream': moments,
-  'latency|histogram': kind,
-  'latency|graph': shape,
-};
-
-function comparisonOf(words: Words): Comparison {
-  const [name, subcommand] = words.map((word) => word.toLowerCase());
-  return COMPARISONS[`${name}|${subcommand}`] ?? COMPARISONS[name ?? ''] ?? exact;
-}
 
 /** Whether a reply has a time of the templates, in the year 2100. It does not depend on the clock, so it must be exact. */
 const isFixedTime = ([name]: Words, reply: string) =>

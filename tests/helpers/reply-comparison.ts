@@ -25,13 +25,13 @@ const split = (reply: string): string[] => reply.split('\r\n');
 export const exact = by(split);
 
 /** The same lines in any order: for arrays of strings. */
-export const unordered = by((reply) => split(reply).sort());
+const unordered = by((reply) => split(reply).sort());
 
 /** Parameters that differ between two servers: their folder and port. */
 const PLACES = /^\$\d+ (dir|port) /;
 
 /** The same parameters and values in any order, except for folder, port and newer parameters. */
-export const parameters = by((reply) => {
+const parameters = by((reply) => {
   const [header = '', ...lines] = split(reply);
   const pairs: string[] = [];
   for (let i = 0; i < lines.length; i += 4) {
@@ -43,7 +43,7 @@ export const parameters = by((reply) => {
 /**
  * Replies of SORT: the order of equal elements is undefined, and with LIMIT therefore also which of them are returned.
  */
-export const sorted: Comparison = {
+const sorted: Comparison = {
   lines: unordered.lines,
   same(ours, real, request) {
     const isLimited = request.some((word) => word.toLowerCase() === 'limit');
@@ -118,16 +118,16 @@ function stringBytes(body: string, at: number): number {
 const withoutNumbers = (reply: string): string => reply.replace(/-?\d+(\.\d+)?/g, '#');
 
 /** The same text, except for numbers. */
-export const shape = by((reply) => withoutNumbers(reply).split(/ |\r\n/));
+const shape = by((reply) => withoutNumbers(reply).split(/ |\r\n/));
 
 /** The same lines of CLIENT LIST, except for numbers and for `events`. */
-export const clientLines = by((reply) => shape.lines(reply.replace(/events=\w+/g, '')));
+const clientLines = by((reply) => shape.lines(reply.replace(/events=\w+/g, '')));
 
 /** The same reply, except for times of these years, in ms since 1970. */
 export const moments = by((reply) => split(reply.replace(/^:1[78]\d{11}$/gm, ':#')));
 
 /** The same reply, except for integers of up to 5 digits, which are durations in ms. */
-export const spans = by((reply) => split(reply.replace(/^:\d{1,5}$/gm, ':#')));
+const spans = by((reply) => split(reply.replace(/^:\d{1,5}$/gm, ':#')));
 
 const REDACTED = '(redacted)';
 
@@ -143,7 +143,7 @@ function parts(reply: string): string[] {
 }
 
 /** Entries of the command log: the same except for numbers. Valkey may show arguments that ours redacts. */
-export const logged: Comparison = {
+const logged: Comparison = {
   lines: parts,
   same(ours, real) {
     const [mine, other] = [parts(ours), parts(real)];
@@ -153,7 +153,7 @@ export const logged: Comparison = {
 };
 
 /** The same type of reply. */
-export const kind = by((reply) => [reply.startsWith('$-1') ? 'nil' : reply.slice(0, 1)]);
+const kind = by((reply) => [reply.startsWith('$-1') ? 'nil' : reply.slice(0, 1)]);
 
 /** Fields of INFO that only one of the servers has: about its build, and modules. */
 const FIELDS_OF_ONE = /^(valkey_ts_version|node_version|gcc_version|module:|engine_)/;
@@ -192,7 +192,7 @@ export function near(distance: number): Comparison {
 }
 
 /** Arrays of integers, each of which differs by less than `distance`. */
-export function nearEach(distance: number): Comparison {
+function nearEach(distance: number): Comparison {
   const each = near(distance);
   return {
     lines: split,
@@ -207,7 +207,7 @@ export function nearEach(distance: number): Comparison {
 }
 
 /** A scan that is complete in one reply returns the same elements in any order. Partial scans cannot be compared. */
-export const scanned: Comparison = {
+const scanned: Comparison = {
   lines: unordered.lines,
   same(ours, real, request) {
     const cursor = request[0]?.toLowerCase() === 'scan' ? request[1] : request[2];
@@ -224,4 +224,71 @@ export function helpSyntax(reply: string): string {
     .filter((line) => /^\+\S/.test(line))
     .filter((line) => !isNewerCommand(`${container}|${line.slice(1).split(' ')[0]}`))
     .join('\r\n');
+}
+
+/** Comparisons for replies that may differ in some bytes. */
+const COMPARISONS: Readonly<Record<string, Comparison>> = {
+  keys: unordered,
+  dump: dumped,
+  smembers: unordered,
+  sinter: unordered,
+  sunion: unordered,
+  sdiff: unordered,
+  sort: sorted,
+  sort_ro: sorted,
+  spop: unordered,
+  srandmember: unordered,
+  sscan: scanned,
+  zrandmember: kind,
+  zscan: scanned,
+  scan: scanned,
+  hgetall: unordered,
+  hkeys: unordered,
+  hvals: unordered,
+  hscan: scanned,
+  hrandfield: kind,
+  httl: nearEach(30),
+  hpttl: nearEach(30_000),
+  hexpiretime: nearEach(30),
+  hpexpiretime: nearEach(30_000),
+  // The reply contains all commands, and Valkey has more as yet.
+  command: kind,
+  ttl: near(30),
+  pttl: near(30_000),
+  expiretime: near(30),
+  pexpiretime: near(30_000),
+  'object|idletime': kind,
+  'object|freq': kind,
+  // A reply that is still being sent may reference the value too.
+  'object|refcount': kind,
+  time: shape,
+  lastsave: shape,
+  'debug|help': kind,
+  'acl|help': kind,
+  'acl|cat': kind,
+  'acl|log': kind,
+  'acl|genpass': kind,
+  'memory|usage': kind,
+  'memory|stats': kind,
+  'memory|malloc-stats': kind,
+  info: information,
+  hello: shape,
+  'client|id': shape,
+  'client|info': clientLines,
+  'client|list': clientLines,
+  'config|get': parameters,
+  'debug|object': kind,
+  'debug|sdslen': kind,
+  'slowlog|get': logged,
+  'commandlog|get': logged,
+  xpending: spans,
+  'xinfo|consumers': spans,
+  'xinfo|stream': moments,
+  'latency|histogram': kind,
+  'latency|graph': shape,
+};
+
+export function comparisonOf(words: readonly string[]): Comparison {
+  const [name, subcommand] = words.map((word) => word.toLowerCase());
+  return COMPARISONS[`${name}|${subcommand}`] ?? COMPARISONS[name ?? ''] ?? exact;
 }
