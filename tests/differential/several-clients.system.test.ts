@@ -12,7 +12,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { withoutConsumers } from '../helpers/known-faults.js';
-import { runSize } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import { SEED } from '../helpers/seeded.js';
 import { playSteps, type Step } from '../helpers/several-clients.js';
@@ -123,6 +123,29 @@ function randomSteps(random: Random): Step[] {
   });
 }
 
+const DELETE_OTHER_TYPE = `local function typeOf(key) return redis.call('TYPE', key).ok end
+  if typeOf(KEYS[1]) ~= (ARGV[1] or typeOf(KEYS[2])) then redis.call('DEL', KEYS[1]) end`;
+
+/**
+ * Valkey leaves clients blocked when a stored result replaces a value of another type (see docs/compatibility.md), so
+ * such a value is deleted first. Client 0 sends both requests, because a blocked client skips steps.
+ */
+function withoutTypeChange(step: Step): Step[] {
+  const [, ...words] = step;
+  const args = {
+    SORT: ['1', words.at(-1), 'list'],
+    ZUNIONSTORE: ['1', words[1], 'zset'],
+    GEOSEARCHSTORE: ['1', words[1], 'zset'],
+    COPY: ['2', words[2], words[1]],
+  }[words[0]];
+  return args === undefined
+    ? [step]
+    : [
+        [0, 'EVAL', DELETE_OTHER_TYPE, ...args],
+        [0, ...words],
+      ];
+}
+
 /** Reduces a reply of INFO to its fields about blocked clients and watched keys. Other replies are unchanged. */
 function comparable(line: string): string {
   if (!line.includes('# Clients')) return line;
@@ -189,7 +212,12 @@ function record({ engine }: ValkeyServer) {
 
 const isOdd = (client: number) => client % 2 === 1;
 
-t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`, async (t) => {
+t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`, (t) =>
+  compare(t, SEED),
+);
+t.test('a seed that sorts into a string', FULL_RUN_ONLY, (t) => compare(t, 41_767_612));
+
+async function compare(t, seed: number): Promise<void> {
   const reference = await needReference(t, [
     ...['--appendonly', 'yes', '--appendfsync', 'no', '--notify-keyspace-events', EVENTS],
     ...['--enable-debug-command', 'yes', '--databases', '2'],
@@ -205,10 +233,10 @@ t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`,
   });
   t.teardown(() => server.close());
   const { events, requests } = record(server);
-  const steps = randomSteps(new Random(SEED));
+  const steps = randomSteps(new Random(seed)).flatMap(withoutTypeChange);
   const listener = await reference.connect();
   await listener.send(['PSUBSCRIBE', '__keyevent@*__:*', 'end']);
-  const seldom = new Random(SEED);
+  const seldom = new Random(seed);
   const goesAhead = () => seldom.int(8) === 0;
   const played = await playSteps(reference.port, CLIENTS, steps, isOdd, goesAhead);
   const real = played.heard.map(comparable);
@@ -232,4 +260,4 @@ t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`,
   t.strictSame(await wire.send(digest), await reference.wire.send(digest));
   const { blockedClients, watchedKeys } = server.engine;
   t.strictSame([blockedClients.count, blockedClients.keyCount, watchedKeys.keyCount], [0, 0, 0]);
-});
+}
