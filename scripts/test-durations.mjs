@@ -15,8 +15,8 @@ export function expectedSeconds(files) {
   return files.reduce((sum, file) => sum + (recorded[keyOf(file)] ?? 1), 0);
 }
 
-/** Prints the slowest directories and files. `UPDATE_DURATIONS=1` also replaces the record. */
-export function reportDurations(results) {
+/** Prints the slowest directories and files. `UPDATE_DURATIONS=1` also replaces the record, if `isWholeRun`. */
+export function reportDurations(results, isWholeRun) {
   const files = slowestFirst(results.map(({ file, seconds }) => [keyOf(file), seconds]));
   const total = results.reduce((sum, { seconds }) => sum + seconds, 0);
   const directories = new Map();
@@ -31,7 +31,7 @@ export function reportDurations(results) {
       );
     }
   }
-  if (!process.env.UPDATE_DURATIONS) return;
+  if (!process.env.UPDATE_DURATIONS || !isWholeRun) return;
   const slow = files
     .filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS)
     .map(([file, seconds]) => [file, Math.round(seconds)]);

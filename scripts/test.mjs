@@ -206,7 +206,7 @@ async function runAll(files) {
   if (isLong) console.log(`# TREE_SEED=${treeSeed}`);
   await Promise.all(Array.from({ length: JOBS }, work));
 
-  reportDurations(results);
+  reportDurations(results, isLong && paths.length === 0 && seeds === null);
   for (const { file } of results.filter(({ fail }) => fail > 0)) console.log(`# failed: ${file}`);
   const [pass, fail, skip] = ['pass', 'fail', 'skip'].map((name) =>
     results.reduce((sum, result) => sum + result[name], 0),
