@@ -8,6 +8,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { Call, EventClass } from '../../datatypes/command/call.js';
 import { Random } from '../../datatypes/random.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
@@ -123,27 +124,16 @@ function randomSteps(random: Random): Step[] {
   });
 }
 
-const DELETE_OTHER_TYPE = `local function typeOf(key) return redis.call('TYPE', key).ok end
-  if typeOf(KEYS[1]) ~= (ARGV[1] or typeOf(KEYS[2])) then redis.call('DEL', KEYS[1]) end`;
-
-/**
- * Valkey leaves clients blocked when a stored result replaces a value of another type (see docs/compatibility.md), so
- * such a value is deleted first. Client 0 sends both requests, because a blocked client skips steps.
- */
-function withoutTypeChange(step: Step): Step[] {
-  const [, ...words] = step;
-  const args = {
-    SORT: ['1', words.at(-1), 'list'],
-    ZUNIONSTORE: ['1', words[1], 'zset'],
-    GEOSEARCHSTORE: ['1', words[1], 'zset'],
-    COPY: ['2', words[2], words[1]],
-  }[words[0]];
-  return args === undefined
-    ? [step]
-    : [
-        [0, 'EVAL', DELETE_OTHER_TYPE, ...args],
-        [0, ...words],
-      ];
+/** Reproduces two documented faults of Valkey 9.1.2 in our server, so that no request has to be left out. */
+function withKnownFaults(t, { engine }: ValkeyServer): void {
+  // A value of another type unblocks only the clients that a deletion would.
+  engine.context.keyspace.observer.typeChanged = (database, ref) =>
+    engine.blockedClients.keyRemoved(database, ref);
+  // WATCH misses changes to consumer groups.
+  t.capture(Call.prototype, 'changedMetadata', function (this: Call, i, event, changes = 1) {
+    if (event === null) this.effects.dirty += changes;
+    else this.countAndNotify(i, EventClass.stream, event, changes);
+  });
 }
 
 /** Reduces a reply of INFO to its fields about blocked clients and watched keys. Other replies are unchanged. */
@@ -216,6 +206,7 @@ t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`,
   compare(t, SEED),
 );
 t.test('a seed that sorts into a string', FULL_RUN_ONLY, (t) => compare(t, 41_767_612));
+t.test('a seed that reads a watched stream', FULL_RUN_ONLY, (t) => compare(t, 20_002));
 
 async function compare(t, seed: number): Promise<void> {
   const reference = await needReference(t, [
@@ -232,8 +223,9 @@ async function compare(t, seed: number): Promise<void> {
     },
   });
   t.teardown(() => server.close());
+  withKnownFaults(t, server);
   const { events, requests } = record(server);
-  const steps = randomSteps(new Random(seed)).flatMap(withoutTypeChange);
+  const steps = randomSteps(new Random(seed));
   const listener = await reference.connect();
   await listener.send(['PSUBSCRIBE', '__keyevent@*__:*', 'end']);
   const seldom = new Random(seed);
