@@ -61,7 +61,7 @@ export class KeyspaceHooks implements KeyspaceObserver {
   }
 
   typeChanged(database: Database, ref: Ref): void {
-    // Valkey does not wake a BLPOP when SORT or COPY replaces a string by a list.
+    // Valkey does not wake a BLPOP when SORT replaces a string by a list.
     this.parts.blockedClients.keyAppeared(database, ref);
   }
 
