@@ -18,6 +18,7 @@ const COMMANDS =
   SPUBLISH K 1, PUBLISH K 1, TYPE K, MGET, ZUNIONSTORE K 9 K`
     .split(',')
     .map((line) => line.trim().split(' '));
+const CASES_PER_BATCH = 20;
 const KEYS = ['a', 'b', '{a}1', '{a}2', '{b}1', '{}a'];
 const PATTERNS = ['{a}*', '{b}*', '*', '*{a}', '{a}1', 'b'];
 const SHEBANGS = [
@@ -85,8 +86,9 @@ async function compare(t: Test, version: string, mayCallsCross: boolean) {
     ],
   ];
   const seen = new Set<string>();
-  for (let i = 0; i < runSize(3000, 20_000); i++) {
-    const requests = [...(i % 20 === 0 ? [['FLUSHALL']] : []), ...oneOf(random, ways)()];
+  for (let i = 0; i < runSize(3000, 20_000); i += CASES_PER_BATCH) {
+    const cases = Array.from({ length: CASES_PER_BATCH }, () => oneOf(random, ways)());
+    const requests = [['FLUSHALL'], ...cases.flat()];
     const [ours, ofNode, theirs] = await Promise.all(
       wires.map(async (wire) =>
         (await wire.pipeline(requests))

@@ -23,6 +23,9 @@ export async function get(port: number, path: string, options = {}) {
 export async function callerAt(t: Test, port: number) {
   const wire = closing(t, await connect(port));
   return async (...words) => {
+    // Concurrent calls share one write.
+    wire.socket.cork();
+    process.nextTick(() => wire.socket.uncork());
     const decoder = new Decoder();
     decoder.add(await wire.send(words.map((word) => (word.length >= 0 ? word : `${word}`))));
     return decoder.next();

@@ -84,9 +84,12 @@ export function findRealVersions(): RealVersion[] {
   });
 }
 
+const versionTexts: Record<string, string> = {};
+
 /** The value of `emulate` that corresponds to a server program, such as `redis@6.2`. */
 function emulateOf(program: string): string {
-  const text = execFileSync(program, ['--version'], { encoding: 'utf8' });
+  versionTexts[program] ??= execFileSync(program, ['--version'], { encoding: 'utf8' });
+  const text = versionTexts[program];
   return `${text.startsWith('Redis') ? 'redis' : 'valkey'}@${/v=(\d+\.\d+)/.exec(text)?.[1]}`;
 }
 
