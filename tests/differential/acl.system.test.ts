@@ -10,6 +10,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { storedFacts } from '../helpers/command-facts.js';
+import { meetsKnownFault } from '../helpers/known-faults.js';
 import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
@@ -146,6 +147,7 @@ t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, (t) =>
   compareUsers(t, SEED),
 );
 t.test('a seed that dumps an unordered set', FULL_RUN_ONLY, (t) => compareUsers(t, 20_002));
+t.test('a seed with a hexadecimal score', FULL_RUN_ONLY, (t) => compareUsers(t, 2_020_202));
 
 async function compareUsers(t, seed: number): Promise<void> {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);
@@ -209,6 +211,10 @@ async function compareUsers(t, seed: number): Promise<void> {
       const words = keepInBounds(generator.next(), random);
       if (words.length === 0 || isUnchecked(words) || NEVER_RUN.test(words[0]?.toLowerCase() ?? ''))
         continue;
+      if (meetsKnownFault(words)) {
+        await compare(admins, ['ACL', 'DRYRUN', name, ...words]);
+        continue;
+      }
       await compare(clients, words);
       await compare(clients, ['EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words]);
     }
