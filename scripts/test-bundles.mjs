@@ -1,38 +1,24 @@
 // Builds only the bundles that a set of test files uses, because bundling takes longer than most test files do.
 import { execSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, sep } from 'node:path';
+import { join } from 'node:path';
 import { bundleLibrary } from './library.mjs';
 import { bundleConsoleOnly, bundleProgram } from './program.mjs';
+import { importersOf, isSystem } from './test-selection.mjs';
 
-const USES_PROGRAM = /\/bundle\b|\/program\/io-threads\.js'|\/packed\.js'/;
-const USES_LIBRARY = /(from |import\(|require\()'valkey-ts['/]|\/package\/|\/packed\.js'/;
-const RELATIVE_IMPORT = /(?:from |import\(?) ?'(\.[^']+)\.js'/g;
-/** Imports that cannot lead to a bundle. Many tests import helpers/program.ts only for a temporary directory. */
-const IRRELEVANT_IMPORT = /^import (type |\{ temporaryFolder \}).*/gm;
-
-/** Returns the source text of the test files and of all the test code that they import. */
-function sourceTextOf(files) {
-  const reached = new Set(files);
-  let all = '';
-  for (const file of reached) {
-    const text = readFileSync(file, 'utf8').replace(IRRELEVANT_IMPORT, '');
-    for (const [, specifier] of text.matchAll(RELATIVE_IMPORT)) {
-      const path = join(dirname(file), `${specifier}.ts`);
-      if (['tests', 'bench'].includes(path.split(sep)[0]) && existsSync(path)) reached.add(path);
-    }
-    all += text;
-  }
-  return all;
-}
+/** The modules through which a quick file reaches each bundle. A system file may also use a bundle by its path. */
+const PROGRAM = ['program', 'packed', 'tls-server'].map((name) => `tests/helpers/${name}.ts`);
+const LIBRARY = ['valkey-ts', 'tests/helpers/packed.ts'];
 
 /** Checks the stamp of each bundle that the files use, and rebuilds it if it is stale. Other bundles stay as they are. */
 export async function bundleFor(files) {
-  const text = sourceTextOf(files);
+  const uses = async (modules) =>
+    files.some(isSystem) || (await importersOf(modules, files)).length > 0;
+  const [usesProgram, usesLibrary] = await Promise.all([PROGRAM, LIBRARY].map(uses));
   await Promise.all([
-    USES_PROGRAM.test(text) ? bundleProgram() : bundleConsoleOnly(),
-    USES_LIBRARY.test(text) && bundleLibrary(),
+    usesProgram ? bundleProgram() : bundleConsoleOnly(),
+    usesLibrary && bundleLibrary(),
   ]);
 }
 

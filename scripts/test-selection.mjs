@@ -1,7 +1,9 @@
 // Selects whole test files by the helpers that they import, as the compiler resolves those imports.
 import { relative, resolve, sep } from 'node:path';
 
-/** Returns the files that import one of the modules, directly or through other modules under `root`. */
+export const isSystem = (file) => file.endsWith('.system.test.ts');
+
+/** Returns the files that import one of the modules or packages, directly or through other modules under `root`. */
 export async function importersOf(modules, files, root = 'tests') {
   const { build } = await import('esbuild');
   const isUnderRoot = ({ path, resolveDir }) =>
@@ -21,7 +23,10 @@ export async function importersOf(modules, files, root = 'tests') {
     logLevel: 'error',
   });
   const edges = Object.entries(metafile.inputs).flatMap(([importer, { imports }]) =>
-    imports.map(({ path }) => [resolve(importer), resolve(path)]),
+    imports.map(({ path, external }) => [
+      resolve(importer),
+      resolve(external ? path.split('/')[0] : path),
+    ]),
   );
   const found = new Set(modules.map((module) => resolve(module)));
   for (const module of found)

@@ -20,7 +20,7 @@ import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
 import { seedOfSourceTree, treeSeedsIn } from './test-seed.mjs';
-import { importersOf } from './test-selection.mjs';
+import { importersOf, isSystem } from './test-selection.mjs';
 
 const USAGE =
   'Usage: npm run test:file -- [--system] [--long] [--full] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
@@ -54,7 +54,6 @@ const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
 const MAX_FAILURE_LINES = 150;
 
-const isSystem = (file) => file.endsWith('.system.test.ts');
 const usersOf = (files, ...helpers) =>
   importersOf(
     helpers.map((name) => `tests/helpers/${name}.ts`),
@@ -167,7 +166,7 @@ async function runTogether(files, report) {
 
 /** The files of each process, slowest process first. Which files meet does not depend on timing. */
 function processesFor(files) {
-  const alone = files.filter((file) => isSystem(file) || isFull);
+  const alone = files.filter((file) => isSystem(file) || large.includes(file));
   const shared = files.filter((file) => !alone.includes(file));
   return [
     ...alone.map((file) => [file]),
@@ -231,6 +230,8 @@ async function run(files) {
 }
 
 const files = (await Promise.all((paths.length > 0 ? paths : ['tests']).map(testsIn))).flat();
+/** Quick files that need a process of their own, because the full run enlarges them. */
+const large = isFull ? await usersOf(files, 'long-run') : [];
 installFor(files.some(isSystem) ? 'slow' : 'quick');
 await Promise.all([compile(), bundleFor(files)]);
 if (paths.length === 0 && !isQuickOnly) process.env.TEST_TARBALL = packOnce();

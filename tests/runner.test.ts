@@ -14,7 +14,7 @@ t.test('a file is selected however it imports a helper', async (t) => {
     direct: 'export { seed as other } from "./helper.js";',
     indirect: "import './direct.js';",
     dynamic: "await import('./helper.js');",
-    unrelated: "import 'tap'; // import './helper.js';",
+    unrelated: "import 'other/entry'; // import './helper.js';",
   };
   const pathOf = (name) => join(root, `${name}.ts`);
   for (const [name, text] of Object.entries(sources)) writeFileSync(pathOf(name), text);
@@ -24,6 +24,7 @@ t.test('a file is selected however it imports a helper', async (t) => {
     selected.map((file) => basename(file, '.ts')),
     ['direct', 'indirect', 'dynamic'],
   );
+  t.strictSame(await importersOf(['other'], files, root), [pathOf('unrelated')]);
 });
 
 t.test('the runs of a range use separate seeds', async (t) => {
