@@ -4,6 +4,7 @@
  */
 import type { Test } from 'tap';
 import { ManualClock } from '../../../datatypes/clock.js';
+import { Random } from '../../../datatypes/random.js';
 import { AofEncoder } from '../../../persistence/aof/encoder.js';
 import { Snapshot } from '../../../persistence/snapshot.js';
 import { ModuleFormats } from '../../../persistence/values/module.js';
@@ -13,6 +14,7 @@ import { encodeRequest } from '../../../protocol/request-writer.js';
 import { InternalClient } from '../../../server/in-process/internal-client.js';
 import type { Server } from '../../../server/server.js';
 import { contentsOf, peek } from '../../helpers/contents.js';
+import { IS_FULL_RUN } from '../../helpers/long-run.js';
 import { loadBytes, MemorySink, savedBytes } from '../../helpers/rdb.js';
 import { Recorder, Replayer } from '../../helpers/replay.js';
 import { startServer } from '../../helpers/server.js';
@@ -37,10 +39,21 @@ export interface Step {
   readonly history: readonly string[];
   /** Whether no earlier history has reached this state. */
   readonly isNew: boolean;
+  /** Identifies the stored data. */
+  readonly state: string;
 }
 
 /** The last one stays selected. */
 const DATABASES = [1, 0];
+
+/** Of the longest histories of a domain, only the full run tries more than about this many. */
+const SAMPLE_SIZE = 1000;
+
+/** The same sample on every run. */
+function sampleOf(histories: string[][]): string[][] {
+  const random = new Random(1);
+  return histories.filter(() => IS_FULL_RUN || random.int(histories.length) < SAMPLE_SIZE);
+}
 
 /** Expands alternatives like a shell: `a {b,c}` gives `a b` and `a c`. Braces without a comma stay. */
 export function expand(...patterns: readonly string[]): string[] {
@@ -122,6 +135,7 @@ export class Enumeration {
   private readonly domain: Domain;
   private readonly writer: InternalClient;
   private readonly recorder = new Recorder();
+  private readonly observations = new Map<string, string>();
   private readonly target: Server;
   private readonly restorer: InternalClient;
   private readonly replayer: Replayer;
@@ -145,21 +159,20 @@ export class Enumeration {
     this.replayer = new Replayer(original);
   }
 
-  /** Yields each history after checking it. Until the next step, `original` holds its data. */
+  /** Yields each history after running it. Until the next step, `original` holds its data. */
   *steps(depth: number): Generator<Step> {
     const { starts = [''], writes } = this.domain;
-    const observations = new Map<string, string>();
+    const states = new Set<string>();
     let histories = starts.map((start) => start.split('; ').filter(Boolean));
     for (let level = 0; level <= depth; level++) {
       const found: string[][] = [];
-      for (const history of histories) {
+      for (const history of level === depth && level > 1 ? sampleOf(histories) : histories) {
         if (!this.run(history) && level > 0) continue;
         const state = this.state();
-        const isNew = !observations.has(state);
-        if (isNew) observations.set(state, observe(this.original, this.domain));
+        const isNew = !states.has(state);
+        states.add(state);
         if (isNew) found.push(history);
-        this.check(history, observations.get(state), isNew);
-        yield { history, isNew };
+        yield { history, isNew, state };
       }
       if (level < depth) {
         histories = found.flatMap((history) => writes.map((write) => [...history, write]));
@@ -207,8 +220,11 @@ export class Enumeration {
     return replyText([keys, this.auxiliaryRequests.map(Object.values)]);
   }
 
-  private check(history: readonly string[], expected: string, isNew: boolean): void {
-    const { domain, original, recorder, replayer, restorer, target } = this;
+  /** Checks the current step, and adds to `failures`. */
+  check({ history, isNew, state }: Step): void {
+    const { domain, observations, original, recorder, replayer, restorer, target } = this;
+    if (isNew) observations.set(state, observe(original, domain));
+    const expected = observations.get(state);
     const compare = (way: string, server: Server, load: () => void) => {
       let found: string;
       try {
@@ -272,9 +288,10 @@ export function testDomains(t: Test, domains: readonly Domain[], size: 0 | 1): v
       const enumeration = await Enumeration.start(t, domain);
       let histories = 0;
       let states = 0;
-      for (const { isNew } of enumeration.steps(domain.depths[size])) {
+      for (const step of enumeration.steps(domain.depths[size])) {
+        enumeration.check(step);
         histories++;
-        if (isNew) states++;
+        if (step.isNew) states++;
       }
       t.ok(states > 1, `${histories} histories reach ${states} states`);
       t.equal(enumeration.failures.length, 0, 'no failures');
