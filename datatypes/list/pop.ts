@@ -144,8 +144,8 @@ export const blmpop = command(
     summary: 'Like LMPOP, but blocks while all the lists are empty.',
   },
   (call) => {
-    const timeoutMs = readTimeout(call, 1);
     const request = readMpop(call, 2);
+    const timeoutMs = readTimeout(call, 1);
     if (popFirst(call, request)) return;
     const { firstKeyAt, endKeysAt } = request;
     blockForKeys(call, { firstKeyAt, endKeysAt, type: Type.list, timeoutMs });

@@ -128,6 +128,7 @@ const SCRIPT: Words[] = requestLines(`
   BLMPOP -1 1 m LEFT
   BLMPOP 0 0 m LEFT
   BLMPOP 0 1 m UP
+  BLMPOP x 1 m UP
   BLMOVE m n UP LEFT x
   BLMOVE m n LEFT LEFT x
   BRPOPLPUSH m n x
