@@ -12,7 +12,11 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
-import { changesStreamUnseen, meetsKnownFault } from '../helpers/known-faults.js';
+import {
+  changesStreamUnseen,
+  meetsKnownFault,
+  withoutTrimmedLag,
+} from '../helpers/known-faults.js';
 import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
@@ -36,6 +40,7 @@ import {
   oddities,
   oneOf,
   SORTED_SET_POOLS,
+  waitsLong,
 } from '../helpers/request-pools.js';
 import { SCRIPT_POOLS, SCRIPT_TEMPLATES, SCRIPT_WEIGHTS } from '../helpers/script-requests.js';
 import { SEED } from '../helpers/seeded.js';
@@ -341,8 +346,32 @@ async function ask(wire: WireConnection, requests: readonly Words[]): Promise<st
   return replies.map((reply) => reply.toString('latin1'));
 }
 
+const isStreamInfo = (words: Words) => /^xinfo (groups|stream) /i.test(words.slice(0, 3).join(' '));
+
+/** Adds the XLEN that `askValkey` needs after each XINFO. */
+const withLengths = (requests: readonly Words[]) =>
+  requests.flatMap((words) => (isStreamInfo(words) ? [words, ['XLEN', words[2]]] : [words]));
+
+async function askValkey(wire: WireConnection, requests: readonly Words[]): Promise<string[]> {
+  return (await ask(wire, requests)).map((reply, i, replies) =>
+    isStreamInfo(requests[i]) ? withoutTrimmedLag(reply, replies[i + 1]) : reply,
+  );
+}
+
+/** Replaces the digest of a hash. Redis includes the TTLs of fields in it, and ours is that of Valkey. */
+const SORTED_FIELDS = `local fields = redis.call('HKEYS', KEYS[1])
+  table.sort(fields)
+  for i, field in ipairs(fields) do
+    fields[i] = {field, redis.call('HGET', KEYS[1], field), redis.call('HTTL', KEYS[1], 'FIELDS', 1, field)[1] >= 0}
+  end
+  return fields`;
+
 /** The keys of all databases, each with its value, encoding, expiry and digest. */
-async function stored(wire: WireConnection, peer: Peer): Promise<Map<string, string[]>> {
+async function stored(
+  wire: WireConnection,
+  peer: Peer,
+  send = ask,
+): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>();
   await ask(wire, [['RESET']]);
   for (let database = 0; database < 16; database++) {
@@ -351,14 +380,20 @@ async function stored(wire: WireConnection, peer: Peer): Promise<Map<string, str
       ['KEYS', '*'],
     ]);
     for (const key of bulks(keys)) {
-      const [infos = ''] = await ask(wire, [['XINFO', 'GROUPS', key]]);
+      const [infos = '', type] = await ask(wire, [
+        ['XINFO', 'GROUPS', key],
+        ['TYPE', key],
+      ]);
       const hasGroups = infos.startsWith('*') && infos !== '*0\r\n';
       const about = [
         ...peer.describe(key, hasGroups),
         ['PEXPIRETIME', key],
-        ['DEBUG', 'DIGEST-VALUE', key],
+        peer === REDIS && type === '+hash\r\n'
+          ? ['EVAL', SORTED_FIELDS, '1', key]
+          : ['DEBUG', 'DIGEST-VALUE', key],
       ];
-      found.set(`${database}:${key}`, await ask(wire, about));
+      const [value, ...rest] = await send(wire, withLengths(about));
+      found.set(`${database}:${key}`, [value, ...rest.slice(-3)]);
     }
   }
   return found;
@@ -376,35 +411,11 @@ function bulks(reply: string): string[] {
   return texts;
 }
 
-/** The position of the timeout of blocking commands: after a word, or at an index (from the end when negative). */
-const TIMEOUTS: Readonly<Record<string, number | string>> = {
-  blpop: -1,
-  brpop: -1,
-  blmove: -1,
-  brpoplpush: -1,
-  bzpopmin: -1,
-  bzpopmax: -1,
-  blmpop: 1,
-  bzmpop: 1,
-  xread: 'block',
-  xreadgroup: 'block',
-};
-
-/** Whether a request may block for more than a few milliseconds. */
-function waitsLong(words: Words): boolean {
-  const place = TIMEOUTS[(words[0] ?? '').toLowerCase()];
-  if (place === undefined) return false;
-  const at =
-    typeof place === 'number' ? place : words.findIndex((one) => one.toLowerCase() === place);
-  if (typeof place === 'string' && at === -1) return false;
-  const timeout = typeof place === 'string' ? words[at + 1] : words.at(at);
-  return !['0.001', '1', '-1', 'x', ''].includes(timeout ?? '');
-}
-
 /** Requests with all words of one of these lists are not sent, because their results may differ. */
 const LEFT_OUT: readonly (readonly string[])[] = [
   // The order of elements is undefined when weights are missing.
   ['sort', 'by', 'alpha', 'store'],
+  ['by', 'alpha', 'limit', 'get'],
   // The last digit of a distance may differ: see docs/compatibility.md.
   ['storedist'],
   // Valkey multiplies this count by two, which overflows.
@@ -453,6 +464,7 @@ const NIL = '_\r\n';
 async function heard(
   listener: WireConnection | undefined,
   wire: WireConnection,
+  requests: readonly Words[],
 ): Promise<string[]> {
   const events: string[] = [];
   const changed = new Set<string>();
@@ -468,23 +480,20 @@ async function heard(
     if (channel === 'end') break;
     events.push(`${channel} ${message}`);
   }
-  return [...withMissesSorted(events), ...[...changed].sort()];
+  // SORT of a set looks up keys in any order, and SCAN deletes expired keys in any order.
+  const scans = requests.some(([name]) => /^scan$/i.test(name));
+  return [...withRunsSorted(events, scans ? /keymiss|expired/ : /keymiss/), ...[...changed].sort()];
 }
 
-/** Sorts successive events of missing keys: SORT of a set looks up keys in any order. */
-function withMissesSorted(events: readonly string[]): string[] {
+/** Sorts each run of successive events that match a pattern. */
+function withRunsSorted(events: readonly string[], pattern: RegExp): string[] {
   const sorted: string[] = [];
-  let missed: string[] = [];
+  const run: string[] = [];
   for (const event of events) {
-    if (event.includes('keymiss')) {
-      missed.push(event);
-      continue;
-    }
-    sorted.push(...missed.sort(), event);
-    missed = [];
+    if (pattern.test(event)) run.push(event);
+    else sorted.push(...run.splice(0).sort(), event);
   }
-  sorted.push(...missed.sort());
-  return sorted;
+  return [...sorted, ...run.sort()];
 }
 
 /** Describes the first difference between two lists of events; null when there is none. */
@@ -545,14 +554,23 @@ for (const peer of [VALKEY, REDIS]) {
   );
 }
 
-t.test('a seed that trims part of a stream node with ACKED', FULL_RUN_ONLY, (t) =>
-  compare(t, REDIS, 180_979_152),
-);
+const REGRESSIONS = [
+  [REDIS, 180_979_152, 'trims part of a stream node with ACKED'],
+  [REDIS, 2_070_207, 'has two mistakes in BLMPOP'],
+  [VALKEY, 2_080_208, 'trims entries that a group has not read'],
+  [REDIS, 2_250_225, 'scans several expired keys'],
+  [VALKEY, 2_260_226, 'sorts with LIMIT by missing weights'],
+  [REDIS, 2_260_226, 'leaves a hash field with a TTL'],
+] as const;
+
+for (const [peer, seed, what] of REGRESSIONS)
+  t.test(`a seed that ${what}`, FULL_RUN_ONLY, (t) => compare(t, peer, seed));
 
 async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
   const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);
   const reference = await peer.start(t, settings);
   if (reference === null) return;
+  const askPeer = peer === VALKEY ? askValkey : ask;
   const facts = await peer.facts(reference.port);
   const server = await createServer({
     seed: 1,
@@ -601,10 +619,10 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
     for (const wire of [ours, reference.wire]) await ask(wire, [['HELLO', resp]]);
     for (let i = 0; i < COUNT / 2 && differences.length < MAX_REPORTED; i += BATCH) {
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
-      const sent = requests.flatMap((words) =>
+      const sent = withLengths(requests).flatMap((words) =>
         peer.watches(words) ? [['WATCH', ...words], words, ['MULTI'], WATCHED_EXEC] : [words],
       );
-      const [mine, real] = await Promise.all([ask(ours, sent), ask(reference.wire, sent)]);
+      const [mine, real] = await Promise.all([ask(ours, sent), askPeer(reference.wire, sent)]);
       for (const [at, words] of sent.entries()) {
         if (peer.excuses(words, mine[at] ?? '', real[at] ?? '')) continue;
         const shown = difference(words, mine[at] ?? '', real[at] ?? '');
@@ -612,8 +630,8 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
         if (shown !== null) differences.push(`${i} ${cause}${shown}`);
       }
       const [events = [], realEvents = []] = await Promise.all([
-        heard(listeners[0], ours),
-        heard(listeners[1], reference.wire),
+        heard(listeners[0], ours, requests),
+        heard(listeners[1], reference.wire, requests),
       ]);
       const unseen = new Set(
         requests
@@ -630,7 +648,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
     }
   }
   t.strictSame(differences.slice(0, MAX_REPORTED), []);
-  const [mine, real] = [await stored(ours, peer), await stored(reference.wire, peer)];
+  const [mine, real] = [await stored(ours, peer), await stored(reference.wire, peer, askPeer)];
   t.strictSame([...mine.keys()].sort(), [...real.keys()].sort());
   const wrong = [...mine].filter(([key, [dump = '', encoding, moment = '', digest]]) => {
     const other = real.get(key);

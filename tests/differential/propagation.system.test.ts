@@ -13,7 +13,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/known-faults.js';
-import { runSize } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
@@ -26,6 +26,7 @@ import {
   oddities,
   oneOf,
   SORTED_SET_POOLS,
+  waitsLong,
 } from '../helpers/request-pools.js';
 import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
@@ -217,17 +218,26 @@ function same(ours: readonly Words[], real: readonly Words[]): boolean {
 const shown = (requests: readonly Words[]) =>
   requests.map((words) => words.join(' ').slice(0, 200)).join(' | ') || '(nothing)';
 
+/** Returns the start of the reply. All of it may be too long for a string. */
 const ask = async (wire: WireConnection, words: Words) =>
-  (await wire.send(words.map((word) => Buffer.from(word, 'latin1')))).toString('latin1');
+  (await wire.send(words.map((word) => Buffer.from(word, 'latin1')))).toString('latin1', 0, 60);
 
-t.test('the append-only file and replicas get the same commands as on Valkey', async (t) => {
+t.test('the append-only file and replicas get the same commands as on Valkey', (t) =>
+  compare(t, SEED),
+);
+t.test('a seed whose BITFIELD only lengthens a string', FULL_RUN_ONLY, (t) =>
+  compare(t, 2_040_204),
+);
+t.test('a seed that mutates a timeout', FULL_RUN_ONLY, (t) => compare(t, 2_050_205));
+
+async function compare(t, seed: number): Promise<void> {
   const settings = ['--appendonly', 'yes', '--appendfsync', 'no'];
   const reference = await needReference(t, settings);
   if (reference === null) return;
   const directory = mkdtempSync(join(tmpdir(), 'appended-'));
   const config = { appendonly: 'yes', appendfsync: 'no', dir: directory };
   const server = await createServer({
-    seed: SEED,
+    seed,
     config: { ...config, 'enable-debug-command': 'yes' },
   });
   const wire = await connect(server.port);
@@ -237,7 +247,7 @@ t.test('the append-only file and replicas get the same commands as on Valkey', a
     rmSync(directory, { recursive: true, force: true });
   });
   for (const one of [wire, reference.wire]) await ask(one, ['DEBUG', 'SET-ACTIVE-EXPIRE', '0']);
-  const random = new Random(SEED);
+  const random = new Random(seed);
   const names = [...FACTS].filter(([, { info }]) => isWrite(info[1])).map(([name]) => name);
   const here = new Set(server.engine.commands.all.map(({ fullName }) => fullName));
   const generator = new RequestGenerator({
@@ -256,18 +266,29 @@ t.test('the append-only file and replicas get the same commands as on Valkey', a
   const [ours, real] = [new Tail(directory), new Tail(reference.directory)];
   const replicas = [await RawReplica.follow(server.port), await RawReplica.follow(reference.port)];
   const differences: string[] = [];
+  const askBoth = (words: Words) => Promise.all([ask(wire, words), ask(reference.wire, words)]);
+  const bitfieldLength = async ([name, key = '']: Words) =>
+    /^bitfield$/i.test(name) ? `${await askBoth(['STRLEN', key])}` : null;
+  /** Valkey does not propagate a BITFIELD that only lengthens its string (see docs/compatibility.md). */
+  const lostByValkey = new Set<string>();
   for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
     const words = keepInBounds(generator.next(), random);
-    if (meetsKnownFault(words) || usesNewerSyntax(words)) continue;
-    const replies = await Promise.all([ask(wire, words), ask(reference.wire, words)]);
+    if (meetsKnownFault(words) || usesNewerSyntax(words) || waitsLong(words)) continue;
+    const lengthBefore = await bitfieldLength(words);
+    const replies = await askBoth(words);
+    const hasGrown = lengthBefore !== (await bitfieldLength(words));
     const [mine, other] = [ours.read(), real.read()];
+    if (hasGrown && other.length === 0) {
+      other.push(words);
+      lostByValkey.add(`${words}`);
+    }
     if (same(mine, other)) continue;
     // The SELECT before a consumer moves, and is compared in the replication stream below.
     const plain = (requests: Words[]) =>
       withoutConsumers(requests.filter(([name]) => name !== 'SELECT'));
     if (same(plain(mine), plain(other))) continue;
     differences.push(
-      `${words.join(' ').slice(0, 200)} -> ${replies[0].slice(0, 60)} / ${replies[1].slice(0, 60)}\n  ours ${shown(mine)}\n  real ${shown(other)}`,
+      `${words.join(' ').slice(0, 200)} -> ${replies[0]} / ${replies[1]}\n  ours ${shown(mine)}\n  real ${shown(other)}`,
     );
   }
   t.strictSame(differences, []);
@@ -275,7 +296,8 @@ t.test('the append-only file and replicas get the same commands as on Valkey', a
   for (const [i, one] of [wire, reference.wire].entries()) {
     await ask(one, ['PUBLISH', 'channel', 'last message']);
     const [text = ''] = (await replicas[i]?.until(/^.*last message\r\n/s)) ?? [];
-    streams.push(withoutConsumers(requestsIn(text).filter(([name]) => name !== 'ping')));
+    const isCompared = (words: Words) => words[0] !== 'ping' && !lostByValkey.has(`${words}`);
+    streams.push(withoutConsumers(requestsIn(text).filter(isCompared)));
     replicas[i]?.close();
   }
   const [mine = [], other = []] = streams;
@@ -287,7 +309,7 @@ t.test('the append-only file and replicas get the same commands as on Valkey', a
     `ours ${shown(mine.slice(at, at + 4))}\n  real ${shown(other.slice(at, at + 4))}`,
   );
   t.equal(mine.length, other.length);
-});
+}
 
 /** Whether a command has the flag `write`. */
 function isWrite(flags: unknown): boolean {

@@ -38,6 +38,12 @@ export function changesStreamUnseen([name = '']: Words): boolean {
   return /^(xgroup|xsetid|xreadgroup|xack|xclaim|xautoclaim)$/i.test(name);
 }
 
+/** Corrects a reply of 9.1.2 to XINFO, whose lags include trimmed entries. @param length - The reply to XLEN. */
+export function withoutTrimmedLag(reply: string, length: string): string {
+  const max = Number(length.slice(1));
+  return reply.replace(/(?<=\nlag\r\n:)\d+/g, (lag) => (Number(lag) > max ? `${max}` : lag));
+}
+
 /** A request that 9.1.2 has propagated, without the LIMIT that it leaves beside an exact threshold. */
 export function withoutTrimLimit(words: Words): Words {
   if (!/^x(add|trim)$/i.test(words[0] ?? '')) return words;

@@ -1,7 +1,7 @@
 /** Pools of arguments for random requests. There are few keys, so that commands often use the same ones. */
 import type { Random } from '../../datatypes/random.js';
 import { dumpPayload } from './dump-payload.js';
-import type { Pool } from './request-generator.js';
+import type { Pool, Words } from './request-generator.js';
 
 /** Chooses one of these values. */
 export function oneOf(...values: readonly string[]): Pool {
@@ -258,4 +258,29 @@ function holdSample(words: string[]): string[] {
   const [, , count = ''] = words;
   const isPart = words.length === 2 || /^([1-9]\d{0,4}|-\d+)$/.test(count);
   return isPart ? [...words.slice(0, 2), '0', ...words.slice(3)] : words;
+}
+
+/** The position of the timeout of blocking commands: after a word, or at an index (from the end when negative). */
+const TIMEOUTS: Readonly<Record<string, number | string>> = {
+  blpop: -1,
+  brpop: -1,
+  blmove: -1,
+  brpoplpush: -1,
+  bzpopmin: -1,
+  bzpopmax: -1,
+  blmpop: 1,
+  bzmpop: 1,
+  xread: 'block',
+  xreadgroup: 'block',
+};
+
+/** Whether a request may block for more than a few milliseconds. */
+export function waitsLong(words: Words): boolean {
+  const place = TIMEOUTS[(words[0] ?? '').toLowerCase()];
+  if (place === undefined) return false;
+  const at =
+    typeof place === 'number' ? place : words.findIndex((one) => one.toLowerCase() === place);
+  if (typeof place === 'string' && at === -1) return false;
+  const timeout = typeof place === 'string' ? words[at + 1] : words.at(at);
+  return !['0.001', '1', '-1', 'x', ''].includes(timeout ?? '');
 }

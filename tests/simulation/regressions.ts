@@ -131,7 +131,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'the name of a field of an index is read as an option of the field before',
-    seed: 27,
+    seed: 35,
     putBack: () =>
       both(
         replace(CanonicalReader, () => ({ isAtField: false })),
