@@ -31,9 +31,13 @@ export class Refusal {
   }
 }
 
+/** The lookbehind keeps the time linear for a long run of line breaks inside the text. @internal */
+export const withoutFinalLineBreaks = (text: string): string =>
+  text.replace(/(?<![\r\n])[\r\n]+$/, '');
+
 /** Creates an error reply to throw. Trailing line endings are removed from the text. */
 export function refusal(code: string, text: string): Refusal {
-  return new Refusal(code, text.replace(/[\r\n]+$/, ''));
+  return new Refusal(code, withoutFinalLineBreaks(text));
 }
 
 /** Whether a thrown value is an error reply, including one created by another copy of this file. */
@@ -42,8 +46,9 @@ export function isRefusal(thrown: unknown): thrown is Refusal {
 }
 
 /** An error reply with the text of a script. Its first word is the code, if there are several words. */
-export function scriptError(line: string): Refusal {
-  const space = line.indexOf(' ');
+export function scriptError(text: string): Refusal {
+  const line = withoutFinalLineBreaks(text);
+  const space = line.search(/[ \r\n]/);
   const hasCode = space >= 0 && space <= MAX_CODE;
   return new Refusal(hasCode ? line.slice(0, space) : 'ERR', '', line);
 }

@@ -2,6 +2,7 @@
 
 import { Destination } from '../../persistence/propagation.js';
 import { fromByteString, untilZero } from '../../protocol/bytes/bytes.js';
+import { withoutFinalLineBreaks } from '../../protocol/refusals/refusal.js';
 import { UNKNOWN_COMMAND_TO_CHECK } from '../../protocol/refusals/scripts.js';
 import { versionNumber } from '../../protocol/versions.js';
 import { register } from '../../scripting/auxiliary/arguments.js';
@@ -108,8 +109,8 @@ const errorReply: NativeBody = (thread) => {
   const text = thread.argc === 1 ? textOnly(thread.arg(1)) : undefined;
   if (text === undefined) return thread.answer(tagged('err', WRONG_ARGUMENTS));
   const words = untilZero(text.startsWith('-') ? text.slice(1) : text);
-  const line = words.replace(/[\r\n]+$/, '').replace(/[\r\n]/g, ' ');
-  return thread.answer(tagged('err', line.includes(' ') ? line : `ERR ${line}`));
+  const line = words.includes(' ') ? words.replace(/ [\r\n]*/, ' ') : `ERR ${words}`;
+  return thread.answer(tagged('err', withoutFinalLineBreaks(line).replace(/[\r\n]/g, ' ')));
 };
 
 const sha1hex: NativeBody = (thread) => {

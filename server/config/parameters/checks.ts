@@ -20,7 +20,7 @@ export function fillTitle(template: string, variable: (name: string) => string):
   const filled = template.replace(/\{([^{}]*)\}/g, (whole, name) =>
     TITLE_VARIABLES.includes(name) ? variable(name) : whole,
   );
-  return filled.replace(/ +$/, '');
+  return filled.replace(/(?<! ) +$/, '');
 }
 
 /** A template needs more than `{title}`, so that the process title is never empty. */

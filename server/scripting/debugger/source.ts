@@ -1,4 +1,5 @@
 /** The source code of a debugged script, with its breakpoints. */
+import { withoutFinalLineBreaks } from '../../../protocol/refusals/refusal.js';
 
 const MAX_BREAKPOINTS = 64;
 /** Lines listed before and after a line by default. */
@@ -11,7 +12,7 @@ export class DebuggedSource {
   private readonly lines: readonly string[];
 
   constructor(text: string) {
-    this.lines = text.replace(/[\r\n]+$/, '').split('\n');
+    this.lines = withoutFinalLineBreaks(text).split('\n');
   }
 
   get isAtBreakpoint(): boolean {

@@ -207,6 +207,20 @@ t.test('errors in replies are counted as in Valkey', async (t) => {
   t.strictSame(lines(both.ours.replies), lines(both.real.replies));
 });
 
+t.test('line breaks in an error give the reply and the error code of Valkey', async (t) => {
+  const scripts = [
+    'error({err=ARGV[1]})',
+    'return {err=ARGV[1]}',
+    'return redis.error_reply(ARGV[1])',
+  ];
+  const texts = ['\r\n', 'a\nb', 'a\nb c', '\nab c', 'a \nb\n', 'ab\n', `a${'\n'.repeat(2e6)}b`];
+  const requests = scripts.flatMap((script) => texts.map((text) => ['EVAL', script, '0', text]));
+  await agree(
+    t,
+    requests.flatMap((request) => [request, ...COUNTS]),
+  );
+});
+
 t.test('errors and library functions are the same as in Valkey', async (t) => {
   await agree(t, [...evals(ERRORS), ...COUNTS]);
 });
