@@ -561,6 +561,9 @@ const REGRESSIONS = [
   [REDIS, 2_250_225, 'scans several expired keys'],
   [VALKEY, 2_260_226, 'sorts with LIMIT by missing weights'],
   [REDIS, 2_260_226, 'leaves a hash field with a TTL'],
+  [REDIS, 2_140_214, 'scans a sorted set with another encoding'],
+  [REDIS, 2_350_235, 'sorts by a number with a zero byte'],
+  [VALKEY, 2_410_241, 'raises an error with a line break'],
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)

@@ -17,6 +17,7 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
   'Redis replies twice to GET with an invalid digest': /^set(?=.* get)(?=.* ifd)/,
   'XNACK forgets a pending entry that was deleted': /^xnack (?!released)/,
   'Redis may not reply to a wrong password in a pipeline': /^(auth|hello .* auth)/,
+  'Redis sends the line breaks of a raised error': /^eval\S* error\(\{err=argv.* \S*__/,
   'Redis takes NX or XX after a comparison': /^set(?=.* [nx]x)(?=.* if)/,
   'Redis gives hash fields no TTL beyond the year 4199':
     /^h\w*(expire|ex)\w* (?!.*4102444800\d{3}).*\d{11}/,
@@ -32,6 +33,7 @@ const EXCUSED: Readonly<Record<string, RegExp>> = {
   'the help is in our own words': /^\w+ help\n/,
   'coordinates have 17 decimals, not the fewest': /^geo(pos|.* withcoord)[^\n]*\n\*/,
   'GETEX checks its time also for a missing key': /^getex [^\n]*\n-[^\n]*\n\n(\$-1|_)/,
+  'SORT reads a number up to a zero byte': /^sort(_ro)? [^\n]*\n\*.*\n-ERR One or more scores/s,
   'SCAN refuses an unknown type': /^scan [^\n]*\n-ERR unknown type name/,
   'of two mistakes in a request, the other one is reported':
     /^(exec|getex|bitcount|bitpos|increx|zintercard|sintercard|set|xnack) [^\n]*\n-[^\n]*\n\n-/,
@@ -50,6 +52,14 @@ function isMissOf(keys: ReadonlySet<string>, event: string): boolean {
 }
 const lineOf = (words: Words) =>
   words.map((word) => word.toLowerCase().replace(/\s/g, '_')).join(' ');
+
+/** ZSCAN has 17 digits for a set that is encoded as a skip list, and the encodings are those of Valkey. */
+const withShortestScores = (reply: string) =>
+  reply
+    .replace(/^\$\d+\r\n([-+.e\d]{17,})$/gm, (_, score) => `$${`${+score}`.length}\r\n${+score}`)
+    .split('\r\n')
+    .sort()
+    .join();
 
 export const REDIS = {
   name: 'Redis',
@@ -101,7 +111,8 @@ export const REDIS = {
   },
   leavesOut: (words: Words) => matches(LEFT_OUT, lineOf(words)),
   excuses: (words: Words, ours: string, theirs: string) =>
-    matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')),
+    matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')) ||
+    (/^zscan$/i.test(words[0]) && withShortestScores(ours) === withShortestScores(theirs)),
   watches: ([name]: Words) => !/^(exec|discard|reset|watch|unwatch)$/i.test(name),
   events(all: readonly string[], requests: readonly Words[]) {
     const excused = new Set(
