@@ -218,6 +218,8 @@ const zincrby = command(
     summary: "Increments a member's score.",
   },
   (call) => {
+    // Valkey parses the options of ZADD here too.
+    if (optionAt(call, 2) !== 0) throw SYNTAX_ERROR;
     const outcome = addMembers(call, {
       given: ZaddOption.incr,
       firstAt: 2,

@@ -14,6 +14,7 @@ const SCRIPT = requestLines(`
   ZADD z INCR 2 c
   ZADD z LT INCR 2 c
   ZINCRBY z -0.5 c
+  ZINCRBY z NX c
   ZADD absent XX 1 a
   ZREM z a nothing
   ZREM z nothing
