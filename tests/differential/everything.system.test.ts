@@ -19,7 +19,7 @@ import {
 } from '../helpers/known-faults.js';
 import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
-import { REDIS } from '../helpers/redis-differences.js';
+import { REDIS, trimLikeRedis } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import {
   comparisonOf,
@@ -464,7 +464,6 @@ const NIL = '_\r\n';
 async function heard(
   listener: WireConnection | undefined,
   wire: WireConnection,
-  requests: readonly Words[],
 ): Promise<string[]> {
   const events: string[] = [];
   const changed = new Set<string>();
@@ -480,13 +479,12 @@ async function heard(
     if (channel === 'end') break;
     events.push(`${channel} ${message}`);
   }
-  // SORT of a set looks up keys in any order, and SCAN deletes expired keys in any order.
-  const scans = requests.some(([name]) => /^scan$/i.test(name));
-  return [...withRunsSorted(events, scans ? /keymiss|expired/ : /keymiss/), ...[...changed].sort()];
+  return [...events, ...[...changed].sort()];
 }
 
-/** Sorts each run of successive events that match a pattern. */
-function withRunsSorted(events: readonly string[], pattern: RegExp): string[] {
+/** Sorts successive events whose order is undefined: the misses of SORT on a set, and the keys that SCAN finds expired. */
+function withRunsSorted(events: readonly string[], requests: readonly Words[]): string[] {
+  const pattern = requests.some(([name]) => /^scan$/i.test(name)) ? /keymiss|expired/ : /keymiss/;
   const sorted: string[] = [];
   const run: string[] = [];
   for (const event of events) {
@@ -564,6 +562,12 @@ const REGRESSIONS = [
   [REDIS, 2_140_214, 'scans a sorted set with another encoding'],
   [REDIS, 2_350_235, 'sorts by a number with a zero byte'],
   [VALKEY, 2_410_241, 'raises an error with a line break'],
+  [REDIS, 2_640_264, 'adds the score -0 before a long member'],
+  [REDIS, 2_760_276, 'names a long member without adding it'],
+  [REDIS, 2_800_280, 'trims behind a pending entry'],
+  [REDIS, 3_050_305, 'expires keys between the events of MSETEX'],
+  [REDIS, 3_120_312, 'gives ZINCRBY an option'],
+  [REDIS, 3_200_320, 'claims entries that were idle for 1 ms'],
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)
@@ -580,6 +584,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
     config: { ...peer.settings, ...OURS, emulate: peer.name.toLowerCase() },
   });
   t.teardown(() => server.close());
+  if (peer === REDIS) trimLikeRedis(t, server.engine);
   const ours = closing(t, await connect(server.port));
   const [[list = '']] = await Promise.all([
     ask(ours, [['COMMAND', 'LIST']]),
@@ -633,8 +638,8 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
         if (shown !== null) differences.push(`${i} ${cause}${shown}`);
       }
       const [events = [], realEvents = []] = await Promise.all([
-        heard(listeners[0], ours, requests),
-        heard(listeners[1], reference.wire, requests),
+        heard(listeners[0], ours),
+        heard(listeners[1], reference.wire),
       ]);
       const unseen = new Set(
         requests
@@ -644,8 +649,8 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
       );
       const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
       const shown = eventDifference(
-        peer.events(expected, requests),
-        peer.events(realEvents, requests),
+        withRunsSorted(peer.events(expected, requests), requests),
+        withRunsSorted(peer.events(realEvents, requests), requests),
       );
       if (shown !== null) differences.push(`${i} ${shown}`);
     }

@@ -1,6 +1,9 @@
 /** How `emulate redis` differs from Redis 8.8, as far as random requests find it. docs/redis.md has the same list. */
 import { Redis } from 'ioredis';
+import type { Test } from 'tap';
+import { Stream } from '../../datatypes/stream/value.js';
 import type { ReplyValue } from '../../server/index.js';
+import type { Server } from '../../server/server.js';
 import { commandFacts } from './command-facts.js';
 import { needRedis } from './reference.js';
 import type { Words } from './request-generator.js';
@@ -18,6 +21,8 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
   'XNACK forgets a pending entry that was deleted': /^xnack (?!released)/,
   'Redis may not reply to a wrong password in a pipeline': /^(auth|hello .* auth)/,
   'Redis sends the line breaks of a raised error': /^eval\S* error\(\{err=argv.* \S*__/,
+  'Redis changes the encoding only when it adds the long member':
+    /^(zadd|geoadd)(?=.* (xx|-[0.]+) )(?=.*\S{65})/,
   'Redis takes NX or XX after a comparison': /^set(?=.* [nx]x)(?=.* if)/,
   'Redis gives hash fields no TTL beyond the year 4199':
     /^h\w*(expire|ex)\w* (?!.*4102444800\d{3}).*\d{11}/,
@@ -53,13 +58,17 @@ function isMissOf(keys: ReadonlySet<string>, event: string): boolean {
 const lineOf = (words: Words) =>
   words.map((word) => word.toLowerCase().replace(/\s/g, '_')).join(' ');
 
-/** ZSCAN has 17 digits for a set that is encoded as a skip list, and the encodings are those of Valkey. */
-const withShortestScores = (reply: string) =>
-  reply
-    .replace(/^\$\d+\r\n([-+.e\d]{17,})$/gm, (_, score) => `$${`${+score}`.length}\r\n${+score}`)
-    .split('\r\n')
-    .sort()
-    .join();
+/** Keeps a server from raising `max-deleted-entry-id` when it trims with ACKED, so that XINFO can be compared exactly. */
+export function trimLikeRedis(t: Test, { executor }: Server): void {
+  const property = Object.getOwnPropertyDescriptor(Stream.prototype, 'maxDeletedId');
+  t.teardown(() => Object.defineProperty(Stream.prototype, 'maxDeletedId', property));
+  Object.defineProperty(Stream.prototype, 'maxDeletedId', {
+    set(id) {
+      if (id.isZero || !/^x(add|trim)$/.test(executor.running?.fullName))
+        property.set.call(this, id);
+    },
+  });
+}
 
 export const REDIS = {
   name: 'Redis',
@@ -111,8 +120,7 @@ export const REDIS = {
   },
   leavesOut: (words: Words) => matches(LEFT_OUT, lineOf(words)),
   excuses: (words: Words, ours: string, theirs: string) =>
-    matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')) ||
-    (/^zscan$/i.test(words[0]) && withShortestScores(ours) === withShortestScores(theirs)),
+    matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')),
   watches: ([name]: Words) => !/^(exec|discard|reset|watch|unwatch)$/i.test(name),
   events(all: readonly string[], requests: readonly Words[]) {
     const excused = new Set(

@@ -247,6 +247,10 @@ export function keepInBounds(words: string[], random: Random): string[] {
     if (name === 'hrandfield' && /^-\d{3,}$/.test(word)) return '-7';
     // IDs from the clock differ between the servers.
     if (name === 'xadd' && word === '*') return '120-*';
+    // Whether an entry has been idle for a short time depends on the speed of each server.
+    const isIdle =
+      name === 'xpending' ? /^idle$/i.test(words[i - 1]) : /^x(auto)?claim$/.test(name) && i === 4;
+    if (isIdle && SHORT_SPAN.test(word)) return '100000000';
     if (fills && /^\d{3,}$/.test(word)) return '3';
     const isSpan = i === place || (i > 2 && SPAN_WORDS.has((words[i - 1] ?? '').toLowerCase()));
     return isSpan && SHORT_SPAN.test(word) ? String(1e9 + random.int(1e9)) : word;
