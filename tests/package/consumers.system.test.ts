@@ -116,8 +116,9 @@ t.test('a failed test of node:test leaves a report', async (t) => {
 
 /** The tests above run these projects, which need only node:test. */
 const ALREADY_RUN = ['node-test-hooks', 'node-test-lifetime'];
-/** Arguments for `run.js` outside the full run. They omit node:test where it ran above, and some pools of vitest. */
+/** Arguments for `run.js` outside the full run. They omit the setups that another project has, and some pools of vitest. */
 const MAIN_RUNNERS = {
+  exec: ['jest', 'vitest', 'mocha', 'node', 'preset-ava', 'preset-tap'],
   isolate: ['jest', 'vitest', 'vitest-threads', 'mocha', 'node'],
   lifecycle: ['jest', 'vitest', 'mocha'],
   register: ['jest', 'jest-after-env', 'vitest', 'vitest-vm', 'vitest-shared', 'mocha'],

@@ -1,4 +1,4 @@
-/** The oldest supported test runners. The long run has one project for each, and the full run has all. */
+/** The oldest supported test runners. The long run has one or two projects for each, and the full run has all. */
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -33,9 +33,9 @@ for (const [name, pools] of Object.entries(OLDEST_VITEST)) {
 t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, async (t) => {
   const path = lockedProject(t, 'jest-29', tarball);
   const projects = IS_FULL_RUN
-    ? readdirSync(CONSUMERS).filter((name) => name.startsWith('jest-'))
-    : [];
-  for (const project of ['one-engine', ...projects]) {
+    ? ['one-engine', ...readdirSync(CONSUMERS).filter((name) => name.startsWith('jest-'))]
+    : ['jest-hooks', 'jest-realms'];
+  for (const project of projects) {
     await t.test(project, async () => {
       cpSync(join(CONSUMERS, project), join(path, project), { recursive: true });
       run(
