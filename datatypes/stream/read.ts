@@ -296,8 +296,9 @@ function readAfter(
   }
   if (first === PLUS) {
     if (group !== null) throw meaninglessId('+');
-    // Nothing is found if the entry with the last ID was deleted, or XSETID has set that ID.
-    if (stream !== null && stream.length > 0) after.copy(stream.lastId).decrement();
+    if (stream === null || stream.length === 0) return false;
+    // Valkey finds nothing if the entry with the last ID was deleted, or XSETID has set that ID.
+    (call.speaksRedis ? stream.edgeId(true, after) : after.copy(stream.lastId)).decrement();
     return false;
   }
   if (first === GREATER) {

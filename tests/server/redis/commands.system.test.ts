@@ -70,6 +70,17 @@ t.test("Redis' writes are propagated as Valkey's", async (t) => {
   ]);
 });
 
+t.test('XREAD with + skips a deleted last entry, as only Redis does', async (t) => {
+  for (const [emulate, reply] of [
+    ['redis', [['x', [['1-0', ['f', 'v']]]]]],
+    ['valkey', null],
+  ] as const) {
+    const { run } = await start(t, emulate);
+    await run('XADD x 1 f v; XADD x 2 f v; XDEL x 2');
+    t.strictSame(await run('XREAD STREAMS x +'), reply, emulate);
+  }
+});
+
 t.test('CLAIM delivers released entries, then idle ones, then new ones', async (t) => {
   const { clock, run } = await start(t);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
