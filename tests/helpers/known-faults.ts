@@ -17,6 +17,10 @@ const FAULTS: Readonly<Record<string, (words: Words) => boolean>> = {
     name === 'lset' && Math.abs(Number(index)) > INT32_MAX,
   'a key named `fields` is taken for the option': ([name, key]) =>
     (name === 'hsetex' || name === 'hgetex') && key === 'fields',
+  'HSETEX loses a key that is named like a condition': ([name, key]) =>
+    name === 'hsetex' && /^f?[nx]x$/.test(key),
+  'the count of entries read overflows': (words) =>
+    after(words, 'entriesread').some((word) => /^922337203685477580[0-7]$/.test(word)),
   'a negative LIMIT offset counts from the end of a large sorted set': (words) =>
     /^z(rev)?range/.test(words[0] ?? '') && after(words, 'limit').some((word) => Number(word) < 0),
   'a term of 0 × inf makes the whole score of an intersection 0': (words) =>

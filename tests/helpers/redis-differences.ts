@@ -23,9 +23,10 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
   'Redis sends the line breaks of a raised error': /^eval\S* error\(\{err=argv.* \S*__/,
   'Redis changes the encoding only when it adds the long member':
     /^(zadd|geoadd)(?=.* (xx|-[0.]+) )(?=.*\S{65})/,
+  'Redis cuts the index of LSET to 32 bits': /^lset \S* -?\d{10}/,
   'Redis takes NX or XX after a comparison': /^set(?=.* [nx]x)(?=.* if)/,
   'Redis gives hash fields no TTL beyond the year 4199':
-    /^h\w*(expire|ex)\w* (?!.*4102444800\d{3}).*\d{11}/,
+    /^h\w*(expire|ex)\w* (.* )?(?!4102444800\d{3}( |$))\S*\d{11}/,
   'Redis takes a score bound that is empty, or begins with a blank':
     /^z\w*(score|count|range\w*) .*( |\()([ _]|$)/,
 };
