@@ -288,14 +288,16 @@ function firstByNumbers(
   const numbers = fewNumbers(Float64Array, elements.count);
   const { bytes } = elements;
   const sign = descending ? -1 : 1;
+  const endsAtZero = !call.speaksRedis || call.mustObey || call.predates({ redisSince: '8.8.0' });
+  const parse = endsAtZero ? numberOf : parseDouble;
   let isNumeric = true;
   for (let i = 0; i < numbers.length; i++) {
     const start = elements.start(i);
     const end = elements.end(i);
     let number = 0;
-    if (by === null) number = numberOf(bytes, start, end);
+    if (by === null) number = parse(bytes, start, end);
     else if (lookup.find(by, bytes, start, end)) {
-      number = numberOf(lookup.bytes, lookup.start, lookup.end);
+      number = parse(lookup.bytes, lookup.start, lookup.end);
     }
     isNumeric &&= !Number.isNaN(number);
     numbers[i] = sign * number;

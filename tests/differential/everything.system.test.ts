@@ -568,6 +568,10 @@ const REGRESSIONS = [
   [REDIS, 3_050_305, 'expires keys between the events of MSETEX'],
   [REDIS, 3_120_312, 'gives ZINCRBY an option'],
   [REDIS, 3_200_320, 'claims entries that were idle for 1 ms'],
+  [REDIS, 4_090_409, 'sorts with GET by a number with a zero byte'],
+  [REDIS, 4_170_417, 'rejects HPERSIST on an expired key'],
+  [REDIS, 5_310_531, 'gives HGETEX no fields'],
+  [REDIS, 5_380_538, 'raises a line break'],
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)

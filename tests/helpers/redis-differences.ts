@@ -20,7 +20,7 @@ const LEFT_OUT: Readonly<Record<string, RegExp>> = {
   'Redis replies twice to GET with an invalid digest': /^set(?=.* get)(?=.* ifd)/,
   'XNACK forgets a pending entry that was deleted': /^xnack (?!released)/,
   'Redis may not reply to a wrong password in a pipeline': /^(auth|hello .* auth)/,
-  'Redis sends the line breaks of a raised error': /^eval\S* error\(\{err=argv.* \S*__/,
+  'Redis sends the line breaks of a raised error': /^eval\S* error\(.* \S*__/,
   'Redis changes the encoding only when it adds the long member':
     /^(zadd|geoadd)(?=.* (xx|-[0.]+) )(?=.*\S{65})/,
   'Redis cuts the index of LSET to 32 bits': /^lset \S* -?\d{10}/,
@@ -39,7 +39,6 @@ const EXCUSED: Readonly<Record<string, RegExp>> = {
   'the help is in our own words': /^\w+ help\n/,
   'coordinates have 17 decimals, not the fewest': /^geo(pos|.* withcoord)[^\n]*\n\*/,
   'GETEX checks its time also for a missing key': /^getex [^\n]*\n-[^\n]*\n\n(\$-1|_)/,
-  'SORT reads a number up to a zero byte': /^sort(_ro)? [^\n]*\n\*.*\n-ERR One or more scores/s,
   'SCAN refuses an unknown type': /^scan [^\n]*\n-ERR unknown type name/,
   'of two mistakes in a request, the other one is reported':
     /^(exec|getex|bitcount|bitpos|increx|zintercard|sintercard|set|xnack) [^\n]*\n-[^\n]*\n\n-/,

@@ -6,7 +6,7 @@ import { HASH_COMMANDS } from '../../../datatypes/hash/commands.js';
 import { NONE } from '../../../datatypes/store/arena.js';
 import { Type } from '../../../datatypes/store/entry.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
-import { WRONG_TYPE } from '../../../protocol/refusals/common.js';
+import { WRONG_TYPE, wrongArity } from '../../../protocol/refusals/common.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Change } from '../../../protocol/versions.js';
 import type { Word, Words } from '../../../protocol/words.js';
@@ -69,14 +69,15 @@ const SET: Syntax = {
 
 /** Except in HSETEX, Redis looks at the key before the other arguments. */
 function checkType({ buffer, db, keyspace, request }: Call): void {
-  const ref = db.entryOf(buffer, request.starts[1] as number, request.ends[1] as number);
-  if (ref !== NONE && keyspace.entries.type(ref) !== Type.hash && !db.isExpired(ref))
-    throw WRONG_TYPE;
+  const ref = db.peek(buffer, request.starts[1] as number, request.ends[1] as number);
+  if (ref !== NONE && keyspace.entries.type(ref) !== Type.hash) throw WRONG_TYPE;
 }
 
 /** The index behind the fields whose keyword is argument `at`. */
-function endOfFields(call: Call, at: number, { badCount, step }: Syntax): number {
-  if (at + 2 >= call.argc) throw FIELDS_WITHOUT_COUNT;
+function endOfFields(call: Call, at: number, syntax: Syntax): number {
+  const { badCount, step } = syntax;
+  if (syntax === EXPIRE && at + 2 >= call.argc) throw FIELDS_WITHOUT_COUNT;
+  if (at + 1 === call.argc) throw wrongArity(syntax === GET ? 'hgetex' : 'hsetex');
   const count = Number(call.bigint(at + 1, badCount));
   if (count < 1 || count >= 2 ** 31) throw badCount;
   if (at + 2 + count * step > call.argc) throw FIELDS_TOO_FEW;

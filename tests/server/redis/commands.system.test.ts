@@ -81,6 +81,27 @@ t.test('XREAD with + skips a deleted last entry, as only Redis does', async (t) 
   }
 });
 
+t.test('only Redis 8.8 refuses to sort a number with a zero byte', async (t) => {
+  const sorted = async (emulate) => (await start(t, emulate)).run('RPUSH l 2\0 1; SORT l');
+  await t.rejects(sorted('redis'), /can't be converted/);
+  for (const emulate of ['valkey', 'redis@8.6']) t.strictSame(await sorted(emulate), ['1', '2\0']);
+});
+
+t.test('a rejected HPERSIST deletes its expired key', async (t) => {
+  const { propagated, run } = await start(t);
+  await run('MSETEX 1 k v PXAT 1');
+  propagated();
+  await t.rejects(run('HPERSIST k FIELDS 0 f'), /positive/);
+  t.strictSame(propagated(), ['UNLINK k']);
+});
+
+t.test('the error for missing fields depends on the command', async (t) => {
+  const { run } = await start(t);
+  await t.rejects(run('HGETEX k EX 9 FIELDS'), /arguments for 'hgetex' command/);
+  await t.rejects(run('HSETEX k EX 9 FIELDS 1'), /wrong number of arguments$/);
+  await t.rejects(run('HEXPIRE k 9 NX FIELDS 1'), /requires at least numfields/);
+});
+
 t.test('CLAIM delivers released entries, then idle ones, then new ones', async (t) => {
   const { clock, run } = await start(t);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
