@@ -1,8 +1,9 @@
 import t from 'tap';
-import type { Random } from '../../datatypes/random.js';
+import { Random } from '../../datatypes/random.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { createServer } from '../../server/index.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { needReference } from '../helpers/reference.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
@@ -91,8 +92,14 @@ function spoilt(random: Random, payload: Buffer): Buffer {
   return Buffer.from(dumpPayload(value[0] as number, value.subarray(1, kept)));
 }
 
-t.test('RESTORE accepts and refuses the same damaged payloads as Valkey', async (t) => {
-  const random = seeded(t);
+t.test('RESTORE accepts and refuses the same damaged payloads as Valkey', (t) =>
+  compareDamaged(t, seeded(t)),
+);
+t.test('a seed that damages a back length', LONG_RUN_ONLY, (t) =>
+  compareDamaged(t, new Random(7_030_703)),
+);
+
+async function compareDamaged(t, random: Random): Promise<void> {
   const servers = await both(t);
   if (servers === null) return;
   const { ours, real } = servers;
@@ -115,14 +122,17 @@ t.test('RESTORE accepts and refuses the same damaged payloads as Valkey', async 
     const [mine, other] = [await ours.send(restore), await real.send(restore)];
     const about = payload.toString('hex').slice(0, 200);
     // Valkey accepts compressed bytes with a size of 0 as an empty string.
-    const spoiltStrings = payload.includes(0xc3) && latin1Of(other) === '+OK\r\n';
+    // It also accepts an element whose back length continues into preceding bytes that add nothing to it.
+    const spoiltStrings =
+      (payload.includes(0xc3) || payload.includes('008081', 'hex')) &&
+      latin1Of(other) === '+OK\r\n';
     if (latin1Of(mine) !== latin1Of(other) && !spoiltStrings) {
       t.equal(latin1Of(mine), latin1Of(other), about);
     }
     if (latin1Of(mine) !== latin1Of(other)) await real.send(['DEL', 'taken']);
     if (!(await sameDigests(ours, real))) t.fail(`another value: ${about}`);
   }
-});
+}
 
 t.test('RESTORE of a damaged set leaks no memory', async (t) => {
   const { call } = await startServer(t);
