@@ -267,7 +267,7 @@ t.test('a string of a megabyte can be the key of a table without filling the hea
 t.test('a script cannot inject a second reply by line breaks', async (t) => {
   const { run, ask } = await start(t);
   const line = 'x\\r\\n+OK';
-  t.equal(await run(`return redis.error_reply("${line}")`), '-x  +OK');
+  t.equal(await run(`return redis.error_reply("${line}")`), '-ERR x  +OK');
   t.equal(await run(`return {err = "${line}"}`), '-x  +OK');
   t.equal(await run(`return {ok = "${line}"}`), '+x  +OK');
   t.match(await run(`error("${line}")`), /^-ERR user_script:1: x {2}\+OK /);
