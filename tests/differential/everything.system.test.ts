@@ -10,6 +10,7 @@
 import t, { type Test } from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
+import type { Server } from '../../server/server.js';
 import { closing } from '../helpers/closing.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
 import {
@@ -19,7 +20,7 @@ import {
 } from '../helpers/known-faults.js';
 import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
-import { REDIS, trimLikeRedis } from '../helpers/redis-differences.js';
+import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import {
   comparisonOf,
@@ -348,29 +349,11 @@ async function ask(wire: WireConnection, requests: readonly Words[]): Promise<st
 
 const isStreamInfo = (words: Words) => /^xinfo (groups|stream) /i.test(words.slice(0, 3).join(' '));
 
-/** Adds the XLEN that `askValkey` needs after each XINFO. */
-const withLengths = (requests: readonly Words[]) =>
-  requests.flatMap((words) => (isStreamInfo(words) ? [words, ['XLEN', words[2]]] : [words]));
-
-async function askValkey(wire: WireConnection, requests: readonly Words[]): Promise<string[]> {
-  return (await ask(wire, requests)).map((reply, i, replies) =>
-    isStreamInfo(requests[i]) ? withoutTrimmedLag(reply, replies[i + 1]) : reply,
-  );
-}
-
-/** Replaces the digest of a hash. Redis includes the TTLs of fields in it, and ours is that of Valkey. */
-const SORTED_FIELDS = `local fields = redis.call('HKEYS', KEYS[1])
-  table.sort(fields)
-  for i, field in ipairs(fields) do
-    fields[i] = {field, redis.call('HGET', KEYS[1], field), redis.call('HTTL', KEYS[1], 'FIELDS', 1, field)[1] >= 0}
-  end
-  return fields`;
-
 /** The keys of all databases, each with its value, encoding, expiry and digest. */
 async function stored(
   wire: WireConnection,
   peer: Peer,
-  send = ask,
+  correct: Peer['correct'] = (replies) => replies,
 ): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>();
   await ask(wire, [['RESET']]);
@@ -386,13 +369,11 @@ async function stored(
       ]);
       const hasGroups = infos.startsWith('*') && infos !== '*0\r\n';
       const about = [
-        ...peer.describe(key, hasGroups),
+        ...peer.describe(key, hasGroups).flatMap(peer.withContext),
         ['PEXPIRETIME', key],
-        peer === REDIS && type === '+hash\r\n'
-          ? ['EVAL', SORTED_FIELDS, '1', key]
-          : ['DEBUG', 'DIGEST-VALUE', key],
+        peer.digest(key, type),
       ];
-      const [value, ...rest] = await send(wire, withLengths(about));
+      const [value, ...rest] = correct(await ask(wire, about), about);
       found.set(`${database}:${key}`, [value, ...rest.slice(-3)]);
     }
   }
@@ -515,6 +496,14 @@ interface Peer {
   readonly templates: typeof TEMPLATES;
   start(t: Test, args: readonly string[]): Promise<RunningReference | null>;
   facts(port: number): Promise<ReadonlyMap<string, CommandFacts>>;
+  /** Gives our server a known fault of the peer, so that later replies can be compared. */
+  imitate?(t: Test, server: Server): void;
+  /** A request, followed by those whose replies `correct` needs. */
+  withContext(words: Words): Words[];
+  /** Corrects the known faults in the peer's replies. */
+  correct(replies: string[], requests: readonly Words[]): string[];
+  /** Whether only our server may invalidate the keys of a request. */
+  missesChange?(words: Words): boolean;
   /** Whether a request is not sent, as the data would differ afterwards. */
   leavesOut(words: Words): boolean;
   /** Whether two replies are not compared. */
@@ -525,6 +514,8 @@ interface Peer {
   events(all: readonly string[], requests: readonly Words[]): readonly string[];
   /** The requests that show a key's value and its encoding. */
   describe(key: string, hasGroups: boolean): Words[];
+  /** The request that summarizes a key's value, given the reply to TYPE. */
+  digest(key: string, type: string): Words;
 }
 
 const VALKEY: Peer = {
@@ -534,6 +525,12 @@ const VALKEY: Peer = {
   templates: [],
   start: needReference,
   facts: async () => storedFacts(),
+  withContext: (words) => (isStreamInfo(words) ? [words, ['XLEN', words[2]]] : [words]),
+  correct: (replies, requests) =>
+    replies.map((reply, i) =>
+      isStreamInfo(requests[i]) ? withoutTrimmedLag(reply, replies[i + 1]) : reply,
+    ),
+  missesChange: changesStreamUnseen,
   leavesOut: (words) => meetsKnownFault(words) || usesNewerSyntax(words),
   excuses: () => false,
   // `several-clients.system.test.ts` does.
@@ -544,6 +541,7 @@ const VALKEY: Peer = {
     hasGroups ? ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'] : ['DUMP', key],
     ['OBJECT', 'ENCODING', key],
   ],
+  digest: (key) => ['DEBUG', 'DIGEST-VALUE', key],
 };
 
 for (const peer of [VALKEY, REDIS]) {
@@ -581,14 +579,13 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
   const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);
   const reference = await peer.start(t, settings);
   if (reference === null) return;
-  const askPeer = peer === VALKEY ? askValkey : ask;
   const facts = await peer.facts(reference.port);
   const server = await createServer({
     seed: 1,
     config: { ...peer.settings, ...OURS, emulate: peer.name.toLowerCase() },
   });
   t.teardown(() => server.close());
-  if (peer === REDIS) trimLikeRedis(t, server.engine);
+  peer.imitate?.(t, server.engine);
   const ours = closing(t, await connect(server.port));
   const [[list = '']] = await Promise.all([
     ask(ours, [['COMMAND', 'LIST']]),
@@ -631,10 +628,13 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
     for (const wire of [ours, reference.wire]) await ask(wire, [['HELLO', resp]]);
     for (let i = 0; i < COUNT / 2 && differences.length < MAX_REPORTED; i += BATCH) {
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
-      const sent = withLengths(requests).flatMap((words) =>
-        peer.watches(words) ? [['WATCH', ...words], words, ['MULTI'], WATCHED_EXEC] : [words],
-      );
-      const [mine, real] = await Promise.all([ask(ours, sent), askPeer(reference.wire, sent)]);
+      const sent = requests
+        .flatMap(peer.withContext)
+        .flatMap((words) =>
+          peer.watches(words) ? [['WATCH', ...words], words, ['MULTI'], WATCHED_EXEC] : [words],
+        );
+      const [mine, theirs] = await Promise.all([ask(ours, sent), ask(reference.wire, sent)]);
+      const real = peer.correct(theirs, sent);
       for (const [at, words] of sent.entries()) {
         if (peer.excuses(words, mine[at] ?? '', real[at] ?? '')) continue;
         const shown = difference(words, mine[at] ?? '', real[at] ?? '');
@@ -647,7 +647,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
       ]);
       const unseen = new Set(
         requests
-          .filter((words) => peer === VALKEY && changesStreamUnseen(words))
+          .filter((words) => peer.missesChange?.(words))
           .flat()
           .map((word) => `changed ${word}`),
       );
@@ -660,7 +660,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
     }
   }
   t.strictSame(differences.slice(0, MAX_REPORTED), []);
-  const [mine, real] = [await stored(ours, peer), await stored(reference.wire, peer, askPeer)];
+  const [mine, real] = [await stored(ours, peer), await stored(reference.wire, peer, peer.correct)];
   t.strictSame([...mine.keys()].sort(), [...real.keys()].sort());
   const wrong = [...mine].filter(([key, [dump = '', encoding, moment = '', digest]]) => {
     const other = real.get(key);

@@ -59,7 +59,7 @@ const lineOf = (words: Words) =>
   words.map((word) => word.toLowerCase().replace(/\s/g, '_')).join(' ');
 
 /** Keeps a server from raising `max-deleted-entry-id` when it trims with ACKED, so that XINFO can be compared exactly. */
-export function trimLikeRedis(t: Test, { executor }: Server): void {
+function trimLikeRedis(t: Test, { executor }: Server): void {
   const property = Object.getOwnPropertyDescriptor(Stream.prototype, 'maxDeletedId');
   t.teardown(() => Object.defineProperty(Stream.prototype, 'maxDeletedId', property));
   Object.defineProperty(Stream.prototype, 'maxDeletedId', {
@@ -69,6 +69,14 @@ export function trimLikeRedis(t: Test, { executor }: Server): void {
     },
   });
 }
+
+/** Replaces the digest of a hash. Redis includes the TTLs of fields in it, and ours is that of Valkey. */
+const SORTED_FIELDS = `local fields = redis.call('HKEYS', KEYS[1])
+  table.sort(fields)
+  for i, field in ipairs(fields) do
+    fields[i] = {field, redis.call('HGET', KEYS[1], field), redis.call('HTTL', KEYS[1], 'FIELDS', 1, field)[1] >= 0}
+  end
+  return fields`;
 
 export const REDIS = {
   name: 'Redis',
@@ -118,6 +126,9 @@ export const REDIS = {
     client.disconnect();
     return facts;
   },
+  imitate: trimLikeRedis,
+  withContext: (words: Words) => [words],
+  correct: (replies: string[]) => replies,
   leavesOut: (words: Words) => matches(LEFT_OUT, lineOf(words)),
   excuses: (words: Words, ours: string, theirs: string) =>
     matches(EXCUSED, [lineOf(words), ours, theirs].join('\n')),
@@ -134,4 +145,6 @@ export const REDIS = {
     hasGroups ? ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'] : ['TYPE', key],
     ['TYPE', key],
   ],
+  digest: (key: string, type: string) =>
+    type === '+hash\r\n' ? ['EVAL', SORTED_FIELDS, '1', key] : ['DEBUG', 'DIGEST-VALUE', key],
 };

@@ -78,18 +78,21 @@ export const FIRST_REPLICA_VERSION = 7.2;
 export function findRealVersions(): RealVersion[] {
   const programs = [findReference()?.server ?? '', ...(process.env.OLDER_SERVERS ?? '').split(':')];
   return programs.filter(isExecutable).map((program) => {
-    const text = execFileSync(program, ['--version'], { encoding: 'utf8' });
-    const [, maker, number = ''] = /^(\w+) server v=(\S+)/.exec(text) ?? [];
+    const [, maker, number = ''] = /^(\w+) server v=(\S+)/.exec(versionTextOf(program)) ?? [];
     return { program, name: `${maker} ${number}`, version: Number.parseFloat(number) };
   });
 }
 
 const versionTexts: Record<string, string> = {};
 
+function versionTextOf(program: string): string {
+  versionTexts[program] ??= execFileSync(program, ['--version'], { encoding: 'utf8' });
+  return versionTexts[program];
+}
+
 /** The value of `emulate` that corresponds to a server program, such as `redis@6.2`. */
 function emulateOf(program: string): string {
-  versionTexts[program] ??= execFileSync(program, ['--version'], { encoding: 'utf8' });
-  const text = versionTexts[program];
+  const text = versionTextOf(program);
   return `${text.startsWith('Redis') ? 'redis' : 'valkey'}@${/v=(\d+\.\d+)/.exec(text)?.[1]}`;
 }
 
