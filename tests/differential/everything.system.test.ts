@@ -403,10 +403,10 @@ const LEFT_OUT: readonly (readonly string[])[] = [
   ['hsetex', '-9223372036854775807'],
 ];
 
-function isLeftOut(words: Words): boolean {
-  const given = new Set(words.map((word) => word.toLowerCase()));
-  return LEFT_OUT.some((all) => all.every((word) => given.has(word)));
-}
+const hasAll = (words: Words, wanted: readonly string[]) =>
+  wanted.every((word) => words.some((given) => given.toLowerCase() === word));
+
+const isLeftOut = (words: Words) => LEFT_OUT.some((all) => hasAll(words, all));
 
 /** Truncates a long text. */
 function cut(text: string): string {
@@ -474,6 +474,12 @@ function withRunsSorted(events: readonly string[], requests: readonly Words[]): 
   }
   return [...sorted, ...run.sort()];
 }
+
+/** Whether SORT looked up keys for a part of an unsorted value. For a set, it is undefined which keys those are. */
+const readsUnsortedPart = (words: Words, reply: string) =>
+  /^\*[1-9]/.test(reply) &&
+  hasAll(words, ['limit', 'get']) &&
+  words.some((word, i) => /^by$/i.test(word) && !words[i + 1]?.includes('*'));
 
 /** Describes the first difference between two lists of events; null when there is none. */
 function eventDifference(ours: readonly string[], real: readonly string[]): string | null {
@@ -570,6 +576,7 @@ const REGRESSIONS = [
   [REDIS, 4_170_417, 'rejects HPERSIST on an expired key'],
   [REDIS, 5_310_531, 'gives HGETEX no fields'],
   [REDIS, 5_380_538, 'raises a line break'],
+  [REDIS, 7_030_703, 'looks up keys for a part of an unsorted set'],
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)
@@ -652,10 +659,12 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
           .map((word) => `changed ${word}`),
       );
       const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
-      const shown = eventDifference(
-        withRunsSorted(peer.events(expected, requests), requests),
-        withRunsSorted(peer.events(realEvents, requests), requests),
-      );
+      const missesVary = sent.some((words, at) => readsUnsortedPart(words, real[at]));
+      const comparable = (all: readonly string[]) =>
+        withRunsSorted(peer.events(all, requests), requests).filter(
+          (event) => !missesVary || !event.includes('keymiss'),
+        );
+      const shown = eventDifference(comparable(expected), comparable(realEvents));
       if (shown !== null) differences.push(`${i} ${shown}`);
     }
   }
