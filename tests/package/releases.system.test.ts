@@ -1,5 +1,7 @@
 /** Files that earlier releases wrote still open whole. The folders in the fixtures are named by their commits. */
+import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { Cluster, Redis } from 'ioredis';
@@ -216,4 +218,18 @@ t.test('the project file of 0.6.0, and its cluster with a moved slot', async (t)
   const requests = [`${port + 1} GET a`, `${port + 1} GET b`, `${port + 2} ROLE`];
   const { stdout } = await run([...VALKEY_TS, 'exec', 'node', 'requests.cjs', ...requests]);
   t.strictSame(JSON.parse(stdout), ['stayed', 'moved', 'main']);
+});
+
+t.test('the project file that init of 0.7.0 wrote, with its port free and taken', async (t) => {
+  const { cwd, run } = project(t);
+  cpSync(copyOf(t, '0.7.0'), cwd, { recursive: true });
+  const port = await movePorts(cwd, ['valkey-ts.config.json']);
+  const script = 'redis-cli -u "$REDIS_URL" config get maxmemory-policy';
+  const command = [...VALKEY_TS, 'exec', '--', 'sh', '-c', script];
+  const expected = { code: 0, stdout: /^maxmemory-policy\nallkeys-lru\n$/ };
+  t.matchStrict(await run(command), expected);
+  const other = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  t.teardown(() => void other.close());
+  await once(other, 'listening');
+  t.matchStrict(await run(command), expected);
 });
