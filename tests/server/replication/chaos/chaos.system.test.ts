@@ -7,6 +7,7 @@
 import t from 'tap';
 import { simulationSeeds } from '../../../helpers/seeded.js';
 import { runReplicas } from './run-many.js';
+import { faultOf } from './trial.js';
 
 const SEEDS = simulationSeeds(4, 50, 500);
 
@@ -23,4 +24,8 @@ t.test(`replicas agree after each of ${SEEDS.length} runs`, async (t) => {
     },
   );
   t.strictSame(faults, []);
+});
+
+t.test('a seed that attaches a chain of replicas to a former primary', async (t) => {
+  t.equal(await faultOf(7_060_709, 2000, 0), null);
 });

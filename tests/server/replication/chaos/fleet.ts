@@ -258,7 +258,12 @@ export class Fleet {
   private async follow(replica: Running, primary: Running): Promise<void> {
     if (replica === this.primary || this.isAbove(replica, primary)) return;
     this.topology++;
-    for (const holders of this.safe.values()) holders.delete(replica);
+    for (const holders of this.safe.values()) {
+      holders.delete(replica);
+      if (primary === this.primary || holders.has(primary)) continue;
+      // Data without the mark also reaches the replica's own replicas.
+      for (const holder of holders) if (this.isAbove(replica, holder)) holders.delete(holder);
+    }
     const { host, port } = primary.server.network.addressOf(primary.server);
     await ask(replica, 'REPLICAOF', host, port);
   }
