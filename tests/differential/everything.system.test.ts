@@ -475,9 +475,9 @@ function withRunsSorted(events: readonly string[], requests: readonly Words[]): 
   return [...sorted, ...run.sort()];
 }
 
-/** Whether SORT looked up keys for a part of an unsorted value. For a set, it is undefined which keys those are. */
-const readsUnsortedPart = (words: Words, reply: string) =>
-  /^\*[1-9]/.test(reply) &&
+/** Whether SORT looks up keys for a part of an unsorted value. For a set, it is undefined which keys those are. */
+const readsUnsortedPart = (words: Words) =>
+  /^sort/i.test(words[0]) &&
   hasAll(words, ['limit', 'get']) &&
   words.some((word, i) => /^by$/i.test(word) && !words[i + 1]?.includes('*'));
 
@@ -639,7 +639,8 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
         .flatMap(peer.withContext)
         .flatMap((words) =>
           peer.watches(words) ? [['WATCH', ...words], words, ['MULTI'], WATCHED_EXEC] : [words],
-        );
+        )
+        .flatMap((words) => (readsUnsortedPart(words) ? [['TYPE', words[1]], words] : [words]));
       const [mine, theirs] = await Promise.all([ask(ours, sent), ask(reference.wire, sent)]);
       const real = peer.correct(theirs, sent);
       for (const [at, words] of sent.entries()) {
@@ -659,7 +660,10 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
           .map((word) => `changed ${word}`),
       );
       const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
-      const missesVary = sent.some((words, at) => readsUnsortedPart(words, real[at]));
+      const missesVary = sent.some(
+        (words, at) =>
+          readsUnsortedPart(words) && real[at - 1] === '+set\r\n' && /^\*[1-9]/.test(real[at]),
+      );
       const comparable = (all: readonly string[]) =>
         withRunsSorted(peer.events(all, requests), requests).filter(
           (event) => !missesVary || !event.includes('keymiss'),
