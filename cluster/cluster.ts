@@ -71,9 +71,12 @@ const SELF_REPORTED_FLAGS =
   NodeFlag.lightModuleSupported |
   NodeFlag.myPrimaryFail;
 
-/** Whether a packet was delayed, and overtaken by newer ones on the pair's other link. */
+/**
+ * Whether a packet was delayed and overtaken: by newer ones on the pair's other link, or by another node's report of
+ * the sender's config epoch. Its slots would otherwise count as claimed in that newer epoch.
+ */
 function isStale(node: ClusterNode, sender: Sender): boolean {
-  return sender.currentEpoch < node.contact.currentEpoch;
+  return sender.currentEpoch < Math.max(node.contact.currentEpoch, node.configEpoch);
 }
 
 export class Cluster {

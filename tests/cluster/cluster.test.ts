@@ -259,6 +259,27 @@ for (const [name, event] of Object.entries(AFTER_MISSED_MIGRATION)) {
   });
 }
 
+t.test('a delayed packet does not revive a claim that an UPDATE has ended', async (t) => {
+  const world = new World(8, { primaries: 3, replicas: 0 });
+  world.time.advance(3000);
+  const [source, target, observer] = world.nodes;
+  const receive = (packet: Packet) =>
+    observer.process.do((cluster) => cluster.received(cluster.accepted(), packet));
+  const oldHeader = source.state.sender();
+  for (const node of [source, target]) world.cut(observer, node, true);
+  change(target, (state) => takeSlots(state, [0]));
+  world.time.advance(100);
+  change(source, broadcastPong);
+  world.time.advance(100);
+  change(source, bumpEpoch);
+  world.time.advance(100);
+  const { configEpoch: ownerEpoch, id: ownerId, slots: ownerSlots } = source.state.myself;
+  receive({ type: 'update', sender: target.state.sender(), ownerId, ownerEpoch, ownerSlots });
+  receive({ type: 'pong', sender: oldHeader, gossip: [], extensions: NO_EXTENSIONS });
+  receive({ type: 'pong', sender: target.state.sender(), gossip: [], extensions: NO_EXTENSIONS });
+  t.equal(observer.state.slots.ownerOf(0)?.ip, target.ip);
+});
+
 t.test('a promoted replica takes a slot whose import its primary had not announced', async (t) => {
   const world = new World(8, { primaries: 3, replicas: 2 });
   world.time.advance(3000);

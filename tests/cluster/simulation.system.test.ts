@@ -144,5 +144,5 @@ t.test('whatever happens, no rule is broken, and calm brings order', async (t) =
 });
 
 t.test('no UPDATE takes a migrated slot from its new owner', async (t) => {
-  for (const seed of [67_664_245, 67_664_295, 67_664_337]) simulate(t, seed);
+  for (const seed of [67_664_245, 67_664_295, 67_664_337, 7_170_911]) simulate(t, seed);
 });
