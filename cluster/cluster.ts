@@ -231,6 +231,8 @@ export class Cluster {
     }
     if (packet.type === 'ping' || packet.type === 'pong' || packet.type === 'meet') {
       this.receivePing(link, packet, node);
+    } else if (packet.type === 'publish' || packet.type === 'shardPublish') {
+      if (node !== null) state.host.deliver(packet);
     } else if (node !== null && !isStale(node, sender)) {
       this.receiveOther(node, packet, sender);
     }
@@ -288,9 +290,6 @@ export class Cluster {
     else if (packet.type === 'authAck') receiveVote(state, node, sender);
     else if (packet.type === 'mfStart') receiveManualFailover(state, node);
     else if (packet.type === 'update') receiveUpdate(state, node, packet);
-    else if (packet.type === 'publish' || packet.type === 'shardPublish') {
-      state.host.deliver(packet);
-    }
   }
 
   private receivePing(link: Link, packet: PingPacket, known: ClusterNode | null): void {

@@ -593,3 +593,18 @@ t.test('a node learns its IP from any MEET, but from a PING only if it has none'
   t.equal(ipAfter('ping', '10.9.9.9'), '10.9.9.9');
   t.equal(ipAfter('ping', ''), first.ip);
 });
+
+t.test('a published message is delivered even if its header is stale', async (t) => {
+  const world = new World(1, { primaries: 3, replicas: 0 });
+  world.time.advance(3000);
+  const [publisher, receiver] = world.nodes;
+  const sender = publisher.state.sender();
+  change(publisher, bumpEpoch);
+  world.time.advance(100);
+  const deliveries = t.capture(receiver.process, 'deliver');
+  for (const type of ['publish', 'shardPublish'] as const) {
+    const packet = { type, sender, channel: Buffer.from('news'), message: Buffer.from('hello') };
+    receiver.process.do((cluster) => cluster.received(cluster.accepted(), packet));
+    t.strictSame(deliveries.args(), [[packet]]);
+  }
+});
