@@ -112,6 +112,8 @@ export class Host implements ModuleHost<unknown> {
     const { scheduler } = this;
     // The steps of built-in modules return functions.
     const steps = given as Steps<DeferredReply>;
+    // OOM promises that nothing has changed. The steps of a write only delete keys and wait for other nodes.
+    if ((call as ClientCall).entry?.isWrite) scheduler.heapExempt.add(steps);
     if (!call.mayBlock) return scheduler.runAtOnce(steps, limit)(call.reply);
     const first = scheduler.slice(steps);
     if (first.done) return first.value(call.reply);

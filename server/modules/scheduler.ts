@@ -69,6 +69,8 @@ export function afterEitherTime(
 }
 
 export class Scheduler {
+  /** Steps that continue when the heap is full, so they must not accumulate data on it. @internal */
+  readonly heapExempt = new WeakSet<Steps<unknown>>();
   private readonly context: ServerContext;
   private readonly name: string;
   private readonly tasks = new Set<Task>();
@@ -98,8 +100,10 @@ export class Scheduler {
   /** Runs steps for `ms`, or until they end or want to sleep. @throws What they throw. */
   slice<Result>(steps: Steps<Result>, ms = SLICE_MS): IteratorResult<Pause, Result> {
     const { clock, keyspace } = this.context;
+    const isExempt = this.heapExempt.has(steps);
     for (const untilMs = clock.elapsedMs() + ms; ; ) {
-      const step = keyspace.heap.mayReserve(STEP_BYTES) ? steps.next() : steps.throw(HEAP_FULL);
+      const mayRun = isExempt || keyspace.heap.mayReserve(STEP_BYTES);
+      const step = mayRun ? steps.next() : steps.throw(HEAP_FULL);
       if (step.done || step.value !== undefined || clock.elapsedMs() >= untilMs) return step;
     }
   }
@@ -155,7 +159,8 @@ export class Scheduler {
   private run(task: Task, ms: number): void {
     if (!task.waiter.isWaiting()) return this.remove(task);
     // Commands have run since its last slice, so the guard has lost count of what it has gathered.
-    if (!this.context.keyspace.heap.hasRoom(0)) return this.fail(task, HEAP_FULL);
+    if (!this.heapExempt.has(task.steps) && !this.context.keyspace.heap.hasRoom(0))
+      return this.fail(task, HEAP_FULL);
     const last = this.slice(task.steps, ms);
     if (!last.done) return this.pause(task, last.value ?? undefined);
     this.remove(task);

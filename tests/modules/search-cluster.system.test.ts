@@ -417,3 +417,19 @@ t.test('FT.INFO tells of one node, of all primaries or of all nodes', async (t) 
   await t.rejects(info('PRIMARY'), /SOMESHARDS/);
   t.equal((await info('PRIMARY', 'SOMESHARDS')).num_docs, `${60 - own}`);
 });
+
+t.test('a full heap does not fail a command that has already made its change', async (t) => {
+  const cluster = await start(t);
+  const [node] = cluster.nodes;
+  t.capture(node.engine.context.keyspace.heap, 'hasRoom', () => false);
+  for (const request of [
+    'FT.CREATE j SCHEMA n NUMERIC',
+    'FT.ALIASADD a j',
+    'FT.ALIASDEL a',
+    'FT.DROPINDEX j',
+    'FT.DROPINDEX i DD',
+  ])
+    t.equal(await node.call(...request.split(' ')), 'OK', request);
+  t.strictSame(await lists(cluster), [[], [], []]);
+  t.strictSame(await Promise.all(cluster.nodes.map((one) => one.call('DBSIZE'))), [0, 0, 0]);
+});

@@ -58,6 +58,11 @@ t.test('a slot import ends after DEBUG RELOAD on its target', LONG_RUN_ONLY, asy
   t.equal((await runTrial(216_759_211)).fault, null);
 });
 
+t.test('FT.DROPINDEX in a cluster succeeds with a full heap', LONG_RUN_ONLY, async (t) => {
+  t.setTimeout(0);
+  t.equal((await runTrial(7_200_727)).fault, null);
+});
+
 for (const { when, seed: firstSeed, putBack } of REGRESSIONS) {
   t.test(`it finds the fault again when ${when}`, LONG_RUN_ONLY, async (t) => {
     t.setTimeout(0);
