@@ -13,6 +13,8 @@ const SYNC_MS = 300;
 
 /** A run of the server, from start to stop. */
 export class ModelProcess implements BusProcess, ClusterHost {
+  /** When a packet of each node last arrived, by node ID. */
+  readonly heardAtMs = new Map<string, number>();
   readonly ip: string;
   isUp = true;
   readonly cluster: Cluster;
@@ -122,7 +124,10 @@ export class ModelProcess implements BusProcess, ClusterHost {
   }
 
   received(link: Link, packet: Packet): void {
-    this.hear(link, (cluster) => cluster.received(link, this.newsIn(packet)));
+    this.hear(link, (cluster) => {
+      if (packet.sender) this.heardAtMs.set(packet.sender.id, this.bus.time.nowMs);
+      cluster.received(link, this.newsIn(packet));
+    });
   }
 
   /** Leaves out the gossip that the reader of packets would leave out. */

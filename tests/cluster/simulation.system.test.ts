@@ -146,3 +146,10 @@ t.test('whatever happens, no rule is broken, and calm brings order', async (t) =
 t.test('no UPDATE takes a migrated slot from its new owner', async (t) => {
   for (const seed of [67_664_245, 67_664_295, 67_664_337, 7_170_911]) simulate(t, seed);
 });
+
+t.test(
+  'the delayed packet of a stopped voter ends a minority only until the timeout',
+  async (t) => {
+    simulate(t, 7_311_143);
+  },
+);

@@ -234,6 +234,11 @@ export class World {
       : { process, voters, reachable, sinceMs: this.time.nowMs };
     this.minorities.set(node, minority);
     if (!node.isUp || process.isAsleep || !state.isOk) return;
+    // A healed link delivers the packets of a voter that has stopped since. Only a timeout can reveal that.
+    const seemsUp = ({ id, ip }: ClusterNode) =>
+      this.bus.areLinked(node.ip, ip) &&
+      this.time.nowMs - (process.heardAtMs.get(id) ?? -Infinity) <= TIMEOUT_MS * 1.5;
+    if (all.filter((one) => isReachable(one) || seemsUp(one)).length * 2 > all.length) return;
     // One that starts without a majority must not serve at all.
     const limitMs = minority.process === process ? MAX_MINORITY_MS : 0;
     if (this.time.nowMs - minority.sinceMs > limitMs) this.fault(`${node.ip} serves in a minority`);
