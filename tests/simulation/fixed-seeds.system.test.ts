@@ -53,15 +53,16 @@ t.test('the generator makes each write command succeed with each of its options'
   t.strictSame(missing, []);
 });
 
-t.test('a slot import ends after DEBUG RELOAD on its target', LONG_RUN_ONLY, async (t) => {
-  t.setTimeout(0);
-  t.equal((await runTrial(216_759_211)).fault, null);
-});
-
-t.test('FT.DROPINDEX in a cluster succeeds with a full heap', LONG_RUN_ONLY, async (t) => {
-  t.setTimeout(0);
-  t.equal((await runTrial(7_200_727)).fault, null);
-});
+for (const [seed, name] of [
+  [216_759_211, 'a slot import ends after DEBUG RELOAD on its target'],
+  [7_200_727, 'FT.DROPINDEX in a cluster succeeds with a full heap'],
+  [7_380_743, 'a server that exits while the others settle is restarted'],
+] as const) {
+  t.test(name, LONG_RUN_ONLY, async (t) => {
+    t.setTimeout(0);
+    t.equal((await runTrial(seed)).fault, null);
+  });
+}
 
 for (const { when, seed: firstSeed, putBack } of REGRESSIONS) {
   t.test(`it finds the fault again when ${when}`, LONG_RUN_ONLY, async (t) => {

@@ -265,7 +265,7 @@ export class World implements Site {
         one.disk?.fail(0, 0);
         await this.restart(one);
         // As in Valkey, a server whose save has failed refuses writes and replicas until one succeeds.
-        if (one.server.rdbSave.refusesWrites) void one.send(['bgsave', 'schedule']);
+        if (one.server?.rdbSave.refusesWrites) void one.send(['bgsave', 'schedule']);
       }
       if (!this.isCluster) this.followLeader();
       await this.timeline.advance(waitedMs < 2000 ? 100 : 1000);
