@@ -37,6 +37,11 @@ function change<Result>(node: ModelNode, work: (state: ClusterState) => Result):
   return result as Result;
 }
 
+/** Delivers a packet on a new inbound link. */
+function receive(node: ModelNode, packet: Packet): void {
+  node.process.do((cluster) => cluster.received(cluster.accepted(), packet));
+}
+
 function known(node: ModelNode, other: ModelNode): ClusterNode {
   const found = node.state.nodes.get(other.state.myself.id);
   if (found === undefined) throw new Error(`${node.ip} does not know ${other.ip}`);
@@ -263,8 +268,6 @@ t.test('a delayed packet does not revive a claim that an UPDATE has ended', asyn
   const world = new World(8, { primaries: 3, replicas: 0 });
   world.time.advance(3000);
   const [source, target, observer] = world.nodes;
-  const receive = (packet: Packet) =>
-    observer.process.do((cluster) => cluster.received(cluster.accepted(), packet));
   const oldHeader = source.state.sender();
   for (const node of [source, target]) world.cut(observer, node, true);
   change(target, (state) => takeSlots(state, [0]));
@@ -274,9 +277,20 @@ t.test('a delayed packet does not revive a claim that an UPDATE has ended', asyn
   change(source, bumpEpoch);
   world.time.advance(100);
   const { configEpoch: ownerEpoch, id: ownerId, slots: ownerSlots } = source.state.myself;
-  receive({ type: 'update', sender: target.state.sender(), ownerId, ownerEpoch, ownerSlots });
-  receive({ type: 'pong', sender: oldHeader, gossip: [], extensions: NO_EXTENSIONS });
-  receive({ type: 'pong', sender: target.state.sender(), gossip: [], extensions: NO_EXTENSIONS });
+  receive(observer, {
+    type: 'update',
+    sender: target.state.sender(),
+    ownerId,
+    ownerEpoch,
+    ownerSlots,
+  });
+  receive(observer, { type: 'pong', sender: oldHeader, gossip: [], extensions: NO_EXTENSIONS });
+  receive(observer, {
+    type: 'pong',
+    sender: target.state.sender(),
+    gossip: [],
+    extensions: NO_EXTENSIONS,
+  });
   t.equal(observer.state.slots.ownerOf(0)?.ip, target.ip);
 });
 
@@ -586,7 +600,7 @@ t.test('a node learns its IP from any MEET, but from a PING only if it has none'
   const ipAfter = (type: 'meet' | 'ping', ip: string) => {
     first.state.myself.ip = ip;
     const packet = { type, sender: second.state.sender(), gossip: [], extensions: NO_EXTENSIONS };
-    first.process.do((cluster) => cluster.received(cluster.accepted(), packet));
+    receive(first, packet);
     return first.state.myself.ip;
   };
   t.equal(ipAfter('meet', '10.9.9.9'), first.ip);
@@ -604,7 +618,7 @@ t.test('a published message is delivered even if its header is stale', async (t)
   const deliveries = t.capture(receiver.process, 'deliver');
   for (const type of ['publish', 'shardPublish'] as const) {
     const packet = { type, sender, channel: Buffer.from('news'), message: Buffer.from('hello') };
-    receiver.process.do((cluster) => cluster.received(cluster.accepted(), packet));
+    receive(receiver, packet);
     t.strictSame(deliveries.args(), [[packet]]);
   }
 });
