@@ -86,7 +86,9 @@ export class Steps {
       payload: (ofFunctions) => {
         const { server } = this.target;
         const words = ofFunctions ? ['function', 'dump'] : ['dump', this.requests.key('generic')];
-        return (server && peek(server, this.database, ...words)) ?? '';
+        // A handicapped replica has fewer databases.
+        if (server === null || this.database >= server.context.keyspace.databases.length) return '';
+        return peek(server, this.database, ...words) ?? '';
       },
     });
   }
