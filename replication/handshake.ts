@@ -58,6 +58,8 @@ export interface HandshakeHost {
   readonly position: ReplicationPosition | null;
   /** Whether FAILOVER is under way: then `PSYNC ... FAILOVER` promotes the server at the other end. */
   readonly isFailoverInProgress: boolean;
+  /** Whether the server is saving before it exits, when it could not apply data from a new link. @internal */
+  readonly isStopping: boolean;
   /** Tells whether the stream will be that of a Redis, which means some writes otherwise than Valkey. */
   follow(isRedis: boolean): void;
   /** The target of FAILOVER has answered PSYNC. */
@@ -152,7 +154,7 @@ export class ReplicaHandshake {
 
   private connect(nowMs: number, verb = 'Connecting'): void {
     const { address, host } = this;
-    if (address === null) return;
+    if (address === null || host.isStopping) return;
     host.notice(`${verb} to PRIMARY ${address.host}:${address.port}`);
     this.state = 'connecting';
     this.heardAtMs = nowMs;

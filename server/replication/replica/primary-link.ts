@@ -243,6 +243,11 @@ export class PrimaryLink implements HandshakeHost {
     return this.parts.failover.state === 'failover-in-progress';
   }
 
+  /** @internal */
+  get isStopping(): boolean {
+    return this.context.dataset.phase === 'stopping';
+  }
+
   follow(isRedis: boolean): void {
     this.context.emulation.follow(isRedis);
   }

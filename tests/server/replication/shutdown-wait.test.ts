@@ -111,3 +111,20 @@ t.test(
     t.ok(replica.engine.replication.offset > 0, 'the stream begins when it has loaded');
   },
 );
+
+t.test('a replica does not reconnect during its final save, unless that fails', async (t) => {
+  const primary = closing(t, await createServer({ listen: false, clock: 'manual' }));
+  const replica = closing(t, await createServer({ listen: false, replicaOf: primary }));
+  const finalSave = new Promise<(isSaved: boolean) => void>((began) => {
+    replica.engine.rdbSave.beforeShutdown = () => new Promise(began);
+  });
+  const shutdown = replica.client().call('SHUTDOWN').catch(String);
+  const endSave = await finalSave;
+  t.equal(await primary.call('CLIENT', 'KILL', 'TYPE', 'replica'), 1);
+  await primary.clock.advance(3000);
+  t.match(await primary.call('INFO', 'replication'), /connected_slaves:0/);
+  endSave(false);
+  t.match(await shutdown, /Errors trying to SHUTDOWN/);
+  await primary.clock.advance(1000);
+  t.match(await replica.call('INFO', 'replication'), /master_link_status:up/);
+});
