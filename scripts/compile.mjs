@@ -18,7 +18,7 @@ const filesIn = (folder, extension) =>
         .map((file) => join(folder, file))
     : [];
 
-export const sourcesIn = (folders) =>
+const sourcesIn = (folders) =>
   folders.flatMap((folder) => filesIn(folder, '.ts')).filter((file) => !file.endsWith('.d.ts'));
 
 const outputOf = (source) => join('dist', source.replace(/\.ts$/, '.js'));

@@ -26,7 +26,7 @@ export function isCurrent(folder) {
   }
 }
 
-export function digestOf(files) {
+function digestOf(files) {
   const hash = createHash('sha256');
   for (const file of files) hash.update(readFileSync(file)).update('\0');
   return hash.digest('hex');

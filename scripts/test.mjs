@@ -19,7 +19,7 @@ import { compile } from './compile.mjs';
 import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
-import { seedOfSourceTree, treeSeedsIn } from './test-seed.mjs';
+import { treeSeedsIn } from './test-seed.mjs';
 import { importersOf, isSystem } from './test-selection.mjs';
 
 const USAGE =
@@ -47,7 +47,7 @@ function readArguments() {
 const { full: isFull, long, system: isSystemOnly, grep, paths, seeds } = readArguments();
 const isLong = long || isFull || seeds !== null;
 const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
-let treeSeed = isLong && (process.env.TREE_SEED ?? seedOfSourceTree());
+let treeSeed = isLong && (process.env.TREE_SEED ?? 1);
 /** The time that one file may take. */
 const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */

@@ -1,4 +1,4 @@
-/** Reproducible random numbers. The long run derives its seed from the source tree, and `SEED=123` overrides it. */
+/** Reproducible random numbers. `SEED=123` or `TREE_SEED=123` selects other ones. */
 import { Random } from '../../datatypes/random.js';
 import { runSize } from './long-run.js';
 
