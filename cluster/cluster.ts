@@ -34,6 +34,7 @@ import {
 } from './handshake.js';
 import { detectStall, updateClusterState } from './health.js';
 import type { ClusterHost } from './host.js';
+import { settleLeftoverSlots, verifySlotsWithData } from './leftover-keys.js';
 import {
   continueManualFailover,
   type FailoverMode,
@@ -53,7 +54,6 @@ import {
   resolveEpochCollision,
   secureImportedSlots,
   sendUpdateIfStale,
-  verifySlotsWithData,
 } from './slot-claims.js';
 import { ClusterState, WRITABLE_DELAY_MS } from './state.js';
 
@@ -178,6 +178,7 @@ export class Cluster {
     continueManualFailover(state);
     continueElection(state);
     if (state.changes === this.seenChanges) return;
+    settleLeftoverSlots(state);
     updateClusterState(state);
     this.seenChanges = state.changes;
   }

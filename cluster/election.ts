@@ -6,10 +6,11 @@
  */
 import { invariant } from '../protocol/invariant.js';
 import { broadcastPong } from './gossip.js';
+import { verifySlotsWithData } from './leftover-keys.js';
 import { type ClusterNode, nameOf } from './node.js';
 import { NodeFlag, type Sender } from './packet.js';
 import { becomePrimary } from './roles.js';
-import { sendUpdateIfStale, verifySlotsWithData } from './slot-claims.js';
+import { sendUpdateIfStale } from './slot-claims.js';
 import type { ClusterState, Election } from './state.js';
 
 const MAX_STEP_MS = 500;
@@ -258,6 +259,10 @@ export function receiveVoteRequest(
   if (!state.myself.isVotingPrimary) return;
   const [name, epoch] = [nameOf(replica), `for epoch ${sender.currentEpoch}`];
   const deny = (text: string) => state.host.log('warning', `Failover auth denied to ${text}`);
+  if (replica.primary === state.myself) {
+    state.challengedUntilMs = state.nowMs + state.settings.manualFailoverTimeoutMs;
+    if (state.slots.granted.size > 0) return deny(`${name}: my slots are being handed over`);
+  }
   const untimely = denialByEpoch(state, sender);
   if (untimely !== '') return deny(`${name}: ${untimely}`);
   const unfit = denialByRole(replica, sender);

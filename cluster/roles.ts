@@ -59,6 +59,7 @@ export function becomePrimary(state: ClusterState): void {
 /** Ends the election and the manual failover, as the roles have changed. */
 export function stopFailovers(state: ClusterState): void {
   state.election = null;
+  state.challengedUntilMs = 0;
   endManualFailover(state);
 }
 

@@ -3,6 +3,19 @@
  *
  * Each primary tells in every packet which slots it has, and the epoch in which it got them. A claim holds against all
  * older ones. Who claims a slot that has a newer owner is told so by an UPDATE.
+ *
+ * A primary that loses a slot deletes its keys, so a wrong claim destroys data. These invariants prevent one:
+ *
+ * 1. A claim pairs slots only with an epoch in which their owner had them. A slot that the owner has stopped claiming is
+ *    left out of packets and nodes.conf, and does not pass to a promoted replica (`SlotMap.claimedBy`).
+ * 2. A node gains a slot from an administrator, a migration or the primary that it replaces. Keys are no evidence of
+ *    ownership, unless the node knows no other (leftover-keys.ts).
+ * 3. Keys are deleted only when their slot has another owner, never because it has none.
+ * 4. A packet that predates its sender's known epoch changes no slot (`isStale`).
+ * 5. An imported slot is kept against its former shard, whatever the epochs, until that shard stops claiming it. The
+ *    importer raises its own epoch above that shard's (`secureImportedSlots`).
+ * 6. A primary supports one successor for a slot at a time. While it has granted slots to a target, it neither reports its
+ *    final offset to its replica nor votes for it. While that replica's failover runs, it grants none (`isBeingReplaced`).
  */
 
 import {
@@ -62,6 +75,9 @@ export function receiveClaim(state: ClusterState, claim: Claim): void {
   }
   if (isAnyTaken) state.changed('written');
   logMoved(state, moved, claimant);
+  // A replica may have no link to the new owner, and must not claim the slots after a failover.
+  if (moved.some(({ source }) => source === myself))
+    for (const replica of myself.replicas) sendUpdate(state, replica, claimant);
   const isNewPrimary = isTakenFromShard || isNewerEmptyPrimary(state, claim);
   if (isNewPrimary && ownPrimary.slotCount === 0 && mayReplicateFrom(state, claimant)) {
     const role = `a replica of node ${nameWithShard(claimant)}`;
@@ -241,15 +257,19 @@ export function sendUpdateIfStale(
       `Node ${nameOf(to)} has old slots configuration, ` +
         `sending an UPDATE message about ${nameOf(owner)}`,
     );
-    state.send(to, {
-      type: 'update',
-      sender: state.sender(),
-      ownerId: owner.id,
-      ownerEpoch: owner.configEpoch,
-      ownerSlots: state.slots.claimedBy(owner),
-    });
+    sendUpdate(state, to, owner);
   }
   return example;
+}
+
+function sendUpdate(state: ClusterState, to: ClusterNode, owner: ClusterNode): void {
+  state.send(to, {
+    type: 'update',
+    sender: state.sender(),
+    ownerId: owner.id,
+    ownerEpoch: owner.configEpoch,
+    ownerSlots: state.slots.claimedBy(owner),
+  });
 }
 
 /** Another node knows a newer owner of slots that this one has claimed. */
@@ -303,30 +323,4 @@ export function resolveEpochCollision(
     `configEpoch collision with node ${nameOf(other)}. configEpoch set to ${myself.configEpoch}`,
   );
   broadcastPong(state);
-}
-
-/**
- * After a start or a promotion, a primary may have keys in slots that it does not own: its data may be older than
- * `nodes.conf`, or from another shard. It takes such a slot if it is unassigned, keeps the keys if it is importing, and
- * otherwise deletes them. Valkey: `verifyClusterConfigWithData`.
- */
-export function verifySlotsWithData(state: ClusterState): void {
-  const { host, myself, slots } = state;
-  const foreign: number[] = [];
-  for (const slot of host.slotsWithKeys()) {
-    const owner = slots.ownerOf(slot);
-    if (owner === myself || slots.importing.has(slot)) continue;
-    if (owner === null) {
-      host.log('notice', `I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
-      slots.assign(slot, myself);
-      state.changed('synced');
-    } else {
-      host.log(
-        'notice',
-        `I have keys for slot ${slot}, but the slot is assigned to another node. Deleting keys in the slot.`,
-      );
-      foreign.push(slot);
-    }
-  }
-  if (foreign.length > 0) host.deleteKeys(foreign);
 }

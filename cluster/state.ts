@@ -127,6 +127,8 @@ export class ClusterState {
   hasStalled = false;
   election: Election | null = null;
   manualFailover: ManualFailover | null = null;
+  /** Until when a replica of this primary may win the election that it has started. @internal */
+  challengedUntilMs = 0;
   /** Why this replica cannot fail over yet, and when that was last logged. */
   cantFailover = { reason: '', loggedAtMs: 0 };
   /** Grows whenever requests may have to go elsewhere: an owner, an open slot, a failed node, the state. */
@@ -232,9 +234,19 @@ export class ClusterState {
       replicationOffset: this.host.replicationOffset(),
       slots: this.slots.claimedBy(owner),
       isClusterDown: !this.isOk,
-      isPaused: myself.isPrimary && this.manualFailover !== null && this.host.isStreamSettled(),
+      isPaused: myself.isPrimary && this.manualFailover !== null && this.isSettled,
       forceAck,
     };
+  }
+
+  /** Whether a replica that catches up now has this primary's final data and slots. */
+  private get isSettled(): boolean {
+    return this.host.isStreamSettled() && this.slots.granted.size === 0;
+  }
+
+  /** Whether a replica may be about to claim all slots of this primary, so that it must not grant any. @internal */
+  get isBeingReplaced(): boolean {
+    return this.manualFailover !== null || this.nowMs < this.challengedUntilMs;
   }
 
   /** Whether missing data or `cluster-replica-no-failover` keeps this node from an automatic failover now. */

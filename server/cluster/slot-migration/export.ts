@@ -333,10 +333,11 @@ export class SlotExport implements SnapshotJob {
     const { job, link } = this;
     if (job.state !== 'failover-paused') return this.fail('Unexpected state machine transition');
     if (this.isPauseOver) return this.fail('Unpaused before failover completed');
+    const { state } = this.parts.cluster.now;
+    if (state.isBeingReplaced) return this.fail('A failover of the source node is in progress');
     this.pauseFor(MIN_GRANT_MS);
     // When the target owns the slots, their keys are deleted here. Those deletions must not reach it.
     this.stopFeed();
-    const { state } = this.parts.cluster;
     grantSlots(state, job.ranges, state.nodes.get(job.nodes?.target ?? '') ?? null);
     link?.send('CLUSTER', 'SYNCSLOTS', 'FAILOVER-GRANTED');
     job.moveTo('failover-granted');

@@ -274,7 +274,9 @@ export class SlotMigrations {
 
   /** Ends the write pause, unless another export still needs it. */
   private endPause(): void {
-    const { pause } = this.parts;
+    const { clients, pause } = this.parts;
+    // The target may own the slots already, so a server that closes must not run the held writes.
+    if (clients.isClosed) return;
     if ([...this.exports.values()].some(({ isPausing }) => isPausing)) pause.held.release();
     else pause.end('slots');
   }
