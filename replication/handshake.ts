@@ -108,7 +108,7 @@ export class ReplicaHandshake {
   address: PrimaryAddress | null = null;
   /** When anything last came from the primary, on the scale of `Clock.elapsedMs`. */
   heardAtMs = 0;
-  /** When the link went down; -1 if it has not been up since this server became a replica. */
+  /** When the link went down, or a full sync was loaded; -1 if neither has happened since this server became a replica. */
   downSinceMs = -1;
   /** When the primary chose between a full and a partial sync. */
   psyncAnsweredAtMs = 0;

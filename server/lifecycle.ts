@@ -132,6 +132,11 @@ export class ServerLifecycle implements Lifecycle {
     this.server.blockedClients.acknowledged();
   }
 
+  /** @internal */
+  datasetStored(kind: 'aof' | 'rdb'): void {
+    this.server.missingData.stored(kind);
+  }
+
   /** Replicas that wait for a full sync go before scheduled saves. */
   backgroundSaveEnded(): void {
     this.server.replication.startSyncs();

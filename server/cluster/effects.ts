@@ -14,7 +14,7 @@ import { replicationPortOf } from './endpoint.js';
 export interface EffectsParts {
   readonly context: ServerContext;
   readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
-  readonly missingData: Pick<MissingData, 'isNewInShard' | 'isUnfit' | 'onSynced'>;
+  readonly missingData: Pick<MissingData, 'isNewInShard' | 'isUnfit' | 'joinedShard' | 'onSynced'>;
   readonly modules: ModuleTraffic;
   readonly pause: ClientPause;
   readonly pubsub: Pubsub;
@@ -28,7 +28,7 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
   return {
     modules: parts.modules,
     replicateFrom(primary, needsFullSync) {
-      if (needsFullSync) missingData.isNewInShard = true;
+      if (needsFullSync) missingData.joinedShard();
       primaryLink.setPrimary({
         host: primary.ip,
         port: replicationPortOf(primary, context.config.values),

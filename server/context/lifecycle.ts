@@ -35,6 +35,8 @@ export interface Lifecycle {
   pauseChanged(isPaused: boolean): void;
   /** More of the AOF is on disk. */
   aofSynced(): void;
+  /** A file of this kind was replaced with the current dataset. @internal */
+  datasetStored(kind: 'aof' | 'rdb'): void;
   /** A background save has ended, in whatever way. */
   backgroundSaveEnded(): void;
 

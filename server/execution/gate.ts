@@ -65,7 +65,7 @@ export class Gate {
   /** Set by SCRIPT DEBUG SYNC; null without one. */
   session: ExclusiveSession | null = null;
   /** Whether local administrators may use DEBUG RESTART and CRASH-AND-RECOVER without `enable-debug-command`. @internal */
-  allowsRestarts = false;
+  allowsRestarts: (isRest: boolean) => boolean = () => false;
 
   private readonly context: ServerContext;
   private readonly parts: GateParts;
@@ -209,7 +209,7 @@ export class Gate {
   private isAllowed(client: Client, guard: 'debug' | 'module', request: Request): boolean {
     if (
       guard === 'debug' &&
-      this.allowsRestarts &&
+      this.allowsRestarts(client.transport?.refuseOverRest !== undefined) &&
       hasWord(request, 1, 'restart', 'crash-and-recover')
     )
       return isLocal(client) && !this.parts.access.isLimited(client);

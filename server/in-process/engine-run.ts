@@ -40,10 +40,11 @@ interface EngineParts {
   readonly seed: number | undefined;
   /** Called for SHUTDOWN, and after an error that would end the standalone server. */
   readonly exit: (code: number) => void;
+  readonly roleChanged: () => void;
 }
 
 function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: EngineParts): Server {
-  const { disk, exit, log, member, seed } = parts;
+  const { disk, exit, log, member, roleChanged, seed } = parts;
   const config = plan.config.copy();
   const hasDir = plan.parameters.includes('dir');
   if (hasDir) makeDirectory(config.path('dir'));
@@ -56,7 +57,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
     disk,
     seed,
     log,
-    process: { exit, roleChanged() {} },
+    process: { exit, roleChanged },
     network: new ServerNetwork(network, member, system),
     commands: new CommandTable(plan.commands),
   });

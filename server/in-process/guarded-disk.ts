@@ -39,11 +39,11 @@ export class GuardedDisk extends SystemDisk {
     this.saved.path = path;
   }
 
-  /** Whether that file is one that this server has saved. Warns if it was, and no longer is. */
-  hasOwnSave(): boolean {
+  /** Whether that file is one that this server has saved. @param warns - If it was, and no longer is. */
+  hasOwnSave(warns: boolean): boolean {
     const { path, version } = this.saved;
     if (version === versionOf(path)) return true;
-    if (version !== undefined)
+    if (warns && version !== undefined)
       this.warn(
         `The server starts empty, because ${path} was replaced or removed since it was saved. Set dir and save to give each server its own files.`,
       );

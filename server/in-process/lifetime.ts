@@ -19,9 +19,10 @@ import type { Interception } from './interception.js';
 import type { CloseOptions, Stopped } from './method-options.js';
 import type { NetworkMember } from './network/member.js';
 import type { PortOptions, Ports } from './ports.js';
-import { flush, restore } from './restore.js';
-import { checkFit, needsOf, Snapshot } from './snapshot.js';
+import { type KeptData, type RestartFacts, restartSource } from './restart-source.js';
+import { checkFit, needsOf } from './snapshot.js';
 import { failure, ignoredSettings } from './storage.js';
+import { crashWarning, factsOf, inheritData, inheritRole } from './succession.js';
 import { Warnings } from './warnings.js';
 import type { RestSetup, WebPorts } from './web-ports.js';
 
@@ -45,9 +46,6 @@ interface Owner {
   rejoin(): Promise<void>;
 }
 
-/** What the next engine starts with: all data, what the files have, or nothing. */
-type KeptData = 'all' | 'files' | 'none';
-
 /** @internal */
 export class Lifetime {
   readonly warnings = new Warnings();
@@ -60,6 +58,8 @@ export class Lifetime {
   outageClock: Clock;
   /** Called when an outage begins and when it ends, unless the server fails to return. */
   readonly outageListeners: ((isDown: boolean) => void)[] = [];
+  /** Called after the command that has changed the server's role. */
+  onRoleChange = (): void => {};
   /** Called for each engine of a restart, before it serves a request. */
   private readonly afterRestart: (() => unknown)[] = [];
   private endDelay = (): void => {};
@@ -89,15 +89,24 @@ export class Lifetime {
     return config.values.appendonly || parameters.includes('dir');
   }
 
+  private get hasStoredData(): boolean {
+    return !this.setup.plan.isTemporary && (this.hasFiles || this.keepsData);
+  }
+
   private newRun(): EngineRun {
     const { disk, member, setup, warnings: log } = this;
     // One seed gives each server of a network, and each start, other IDs: equal replication IDs stand for equal data.
     const shift = member.index * 2 ** 32 + (this.starts++ % 256) * 2 ** 44;
     const seed = setup.seed === undefined ? undefined : setup.seed + shift;
     const exit = (code: number) => this.exit(code);
-    const run = withOwnErrors(() => new EngineRun(setup, { disk, log, member, seed, exit }));
+    const roleChanged = () => queueMicrotask(this.onRoleChange);
+    const parts = { disk, log, member, seed, exit, roleChanged };
+    const run = withOwnErrors(() => new EngineRun(setup, parts));
     run.engine.interrupt = (isCrash, downMs) => this.interrupt(run, isCrash, downMs);
-    run.engine.gate.allowsRestarts = !setup.plan.parameters.includes('enable-debug-command');
+    if (!setup.plan.parameters.includes('enable-debug-command')) {
+      // A local proxy may forward REST requests from anywhere.
+      run.engine.gate.allowsRestarts = (isRest) => !isRest || !this.hasStoredData;
+    }
     reportServer(currentRun(), run.engine.context.rejections);
     this.outliveFile();
     this.outliveFile = testFile.atEnd(() => this.closeUnnoticed());
@@ -127,7 +136,7 @@ export class Lifetime {
     // A failure is thrown below, where the promise is awaited.
     openingRest?.catch(() => {});
     if (loadsFiles) await run.storage.load();
-    else run.engine.lifecycle.start();
+    else run.storage.startEmpty();
     if (this.isRestarting) this.checkWanted(lastClose);
     fill();
     const opening = ports.open(
@@ -168,9 +177,14 @@ export class Lifetime {
     });
     const timer = downMs > 0 ? this.outageClock.after(downMs, this.endDelay) : null;
     for (const listener of this.outageListeners) listener(true);
+    if (!isCrash) run.storage.completeAof();
     const stopped = this.stop();
     if (isCrash) run.storage.endRestart(false);
     await stopped;
+    if (isCrash) {
+      const facts = this.restartFacts(false);
+      this.warnings.warning(crashWarning(run.engine, restartSource('files', facts), facts));
+    }
     const reserved = owner.ports.bound
       .filter(({ host }) => host === LOOPBACK_ADDRESS)
       .map(reservePort);
@@ -198,8 +212,9 @@ export class Lifetime {
   async restart(keepsData: boolean): Promise<void> {
     const { lastClose, owner } = this;
     const restart = async () => {
-      const { capacity, engine } = this.run;
+      const { capacity, engine, storage } = this.run;
       if (keepsData) checkFit('restart the server', needsOf(engine), capacity);
+      if (keepsData) storage.completeAof();
       await this.stop();
       this.checkWanted(lastClose);
       await this.startAnew(keepsData ? 'all' : 'none', owner.saveRole());
@@ -217,43 +232,26 @@ export class Lifetime {
    */
   async startAnew(kept: KeptData = 'none', restoreRole = () => {}): Promise<void> {
     const { lastClose, owner, run: previous } = this;
-    const { context, primaryStream } = previous.engine;
-    const { appendonly } = this.setup.plan.config.values;
-    const keepsData = kept === 'all';
-    const ownsDirectory = this.hasFiles && !this.setup.sharesDir;
-    const recovers = kept === 'files' && (ownsDirectory || this.disk.hasOwnSave());
-    // After an unfinished load or full sync, only the files have a whole dataset.
-    const isWhole = !context.dataset.isLoading && !context.dataset.isDropped;
-    const isInMemory = keepsData && isWhole && !(appendonly && context.config.values.appendonly);
-    const position = keepsData && isWhole ? primaryStream.position : null;
+    const source = restartSource(kept, this.restartFacts(true));
     let fallback: EngineRun | null = previous;
     this.isRestarting = true;
     try {
-      const snapshot = isInMemory ? Snapshot.take(previous.engine) : null;
       this.run = this.newRun();
       const { engine } = this.run;
-      const fill = () => {
-        if (snapshot !== null) restore(engine, snapshot, { expiry: 'unchanged' });
-        else if (kept === 'none') flush(engine);
-      };
+      const fill = () => inheritData(engine, previous.engine, source);
       const join = () => {
         fallback = null;
         owner.ports.reclaim();
         restoreRole();
-        // As from an RDB file: a partial resync is then enough.
-        if (position !== null) engine.primaryLink.resume(position);
         engine.expiryPolicy.hold('restart', false);
         withData(engine, () => engine.keyspaceHooks.expireAll());
         engine.resetStats();
       };
       owner.equip(engine);
+      inheritRole(engine, previous.engine, kept);
       // Keys must not expire before the server has its role, and can tell its replicas.
       engine.expiryPolicy.hold('restart', true);
-      await this.start(
-        appendonly || recovers || (keepsData && !isWhole && this.hasFiles),
-        fill,
-        join,
-      );
+      await this.start(source === 'files', fill, join);
       this.checkWanted(lastClose);
     } catch (error) {
       if (fallback !== null) await this.returnTo(previous);
@@ -262,6 +260,13 @@ export class Lifetime {
     } finally {
       this.isRestarting = false;
     }
+  }
+
+  /** @param warns - Whether to warn if another server has replaced the RDB file. */
+  private restartFacts(warns: boolean): RestartFacts {
+    const { disk, hasFiles, run, setup } = this;
+    const ownsRdb = () => (hasFiles && !setup.sharesDir) || disk.hasOwnSave(warns);
+    return { ...factsOf(run.engine, setup.plan.config.values), ownsRdb };
   }
 
   private async returnTo(previous: EngineRun): Promise<void> {

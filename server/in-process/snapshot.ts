@@ -28,20 +28,20 @@ export class Snapshot {
   /** The RDB file also has keys that had expired, but were not deleted yet. @internal */
   readonly expiredBeforeMs: number;
 
-  private constructor(server: Server) {
+  private constructor(server: Server, withHidden: boolean) {
     const { clock, keyspace } = server.context;
     this.dateMs = clock.now();
     this.expiredBeforeMs = expiredBefore(clock);
     this.size = keyspace.databases.reduce((sum, database) => sum + this.countKeys(database), 0);
     this.needs = needsOf(server);
-    this.rdb = writeCopy(server);
+    this.rdb = writeCopy(server, withHidden);
   }
 
   /** @throws {Error} While the server has only a part of its data. @internal */
-  static take(server: Server): Snapshot {
+  static take(server: Server, withHidden = false): Snapshot {
     if (server.context.dataset.isLoading)
       throw new Error('Cannot copy the data: the server has not finished loading it');
-    return withData(server, () => new Snapshot(server));
+    return withData(server, () => new Snapshot(server, withHidden));
   }
 
   private countKeys(database: Database): number {

@@ -38,17 +38,29 @@ export class Storage {
     try {
       await this.engine.lifecycle.startFromDisk();
     } catch (cause) {
-      const reason = logged().join(' ');
-      if (cause instanceof LoadFailure)
-        throw failure('ERR_VALKEY_LOAD', `Cannot load the data: ${reason}`, new Error(reason));
-      if (!(cause instanceof StartRefused)) throw cause;
-      throw failure(
-        codeOf(cause.cause) === LOCKED ? LOCKED : 'ERR_VALKEY_START',
-        cause.message,
-        cause.cause ?? cause,
-      );
+      throw startFailure(cause, logged().join(' '));
     }
     for (const message of logged()) warnings.report(message);
+  }
+
+  /** Starts the server without loading. If it has an AOF, the caller must rewrite that. @throws {Error} As `load`. */
+  startEmpty(): void {
+    const { aof, context, lifecycle } = this.engine;
+    if (!context.config.values.appendonly) return lifecycle.start();
+    try {
+      aof.findFiles();
+      lifecycle.start();
+    } catch (cause) {
+      throw startFailure(cause, this.warnings.last);
+    }
+  }
+
+  /** Before a restart: writes an AOF that awaits its rewrite, because the server may be closed before it returns. */
+  completeAof(): void {
+    const { aof, context, turns } = this.engine;
+    const isPending = aof.state === 'waiting' || aof.lacksChanges;
+    if (isPending && this.isWhole && context.dataset.isSettled && !turns.isServing)
+      aof.rewriteFromMemory();
   }
 
   /** Call it once the server has the data that belongs in its files. */
@@ -194,6 +206,14 @@ export function ignoredSettings({ context }: Server, hasFiles: boolean): string[
       !hasFiles &&
       "The parameter 'save' is set without 'dir', so no data is loaded at startup, or saved by close().",
   ].filter((text) => text !== false);
+}
+
+function startFailure(cause: unknown, reason: string): unknown {
+  if (cause instanceof LoadFailure)
+    return failure('ERR_VALKEY_LOAD', `Cannot load the data: ${reason}`, new Error(reason));
+  if (!(cause instanceof StartRefused)) return cause;
+  const code = codeOf(cause.cause) === LOCKED ? LOCKED : 'ERR_VALKEY_START';
+  return failure(code, cause.message, cause.cause ?? cause);
 }
 
 export function failure(code: string, message: string, cause: unknown): Error {

@@ -53,6 +53,8 @@ export class Aof {
   /** Number of changes that could not be propagated, and how many of them a later base contains. */
   private lostChanges = 0;
   private recoveredChanges = 0;
+  /** How many commands had run when `stop` closed complete files; otherwise -1. */
+  private commandsAtStop = -1;
 
   constructor(context: ServerContext, parts: AofParts) {
     this.context = context;
@@ -122,6 +124,7 @@ export class Aof {
     const { lostChanges } = this;
     return () => {
       this.recoveredChanges = lostChanges;
+      this.context.lifecycle.datasetStored('aof');
       this.context.lifecycle.aofSynced();
     };
   }
@@ -140,8 +143,7 @@ export class Aof {
   async loadAtStart(): Promise<boolean> {
     const { clock, config, lifecycle, log } = this.context;
     const { loading } = this.parts;
-    if (config.values.appendonly) this.lockAtStart();
-    this.readManifest();
+    this.findFiles();
     if (!config.values.appendonly) return false;
     const startMs = clock.elapsedMs();
     const loader = new AofLoader(this.context, this, this.parts);
@@ -157,6 +159,12 @@ export class Aof {
     const seconds = ((clock.elapsedMs() - startMs) / 1000).toFixed(3);
     log.notice(`DB loaded from append only file: ${seconds} seconds`);
     return true;
+  }
+
+  /** The first step of `loadAtStart`, for a server that is going to replace the files. @internal */
+  findFiles(): void {
+    if (this.context.config.values.appendonly) this.lockAtStart();
+    this.readManifest();
   }
 
   /** No AOF was loaded at the start: warns if the files on disk do not match `appendonly`. */
@@ -428,6 +436,7 @@ export class Aof {
     this.measureBase();
     if (this.state === 'off') this.context.effects.addSink(writer);
     this.state = 'on';
+    this.context.lifecycle.datasetStored('aof');
     try {
       this.removeHistory();
     } catch (error) {
@@ -531,16 +540,26 @@ export class Aof {
   /** At shutdown: appends the replication ID and offset, so that a partial resync is possible after the restart. */
   writePosition(): void {
     this.flush();
-    const { writeError, syncError } = this.writer;
-    if (this.state !== 'on' || this.lacksChanges || (writeError ?? syncError) !== null) return;
+    if (!this.isComplete) return;
     const position = this.context.lifecycle.datasetExtras().replication;
     if (position !== null) this.writer.endWith(position);
+  }
+
+  private get isComplete(): boolean {
+    return this.state === 'on' && !this.lacksChanges && this.diskError === null;
+  }
+
+  /** After `stop`: whether the files have all data. @internal */
+  get isCurrent(): boolean {
+    return this.commandsAtStop === this.context.stats.commandsProcessed;
   }
 
   /** Called when the server closes. */
   stop(): void {
     this.rewrite.abort();
     this.writePosition();
+    if (this.isComplete && this.writer.bufferedBytes === 0)
+      this.commandsAtStop = this.context.stats.commandsProcessed;
     this.writer.close();
     this.lock.release();
     this.state = 'off';

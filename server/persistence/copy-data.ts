@@ -13,8 +13,16 @@ interface Source {
 
 type Target = Pick<LoadOptions, 'auxiliaryLoads' | 'databases' | 'expiry' | 'keyspace'>;
 
-/** Writes the keys that clients may see, with their idle times or LFU counters, and the functions and indexes. @internal */
-export function writeCopy({ context: { keyspace }, rdbSave }: Source): Uint8Array[] {
+/**
+ * Writes the keys, with their idle times or LFU counters, and the functions and indexes.
+ *
+ * @param withHidden - Whether to include the slots that clients may not see.
+ * @internal
+ */
+export function writeCopy(
+  { context: { keyspace }, rdbSave }: Source,
+  withHidden = false,
+): Uint8Array[] {
   const { accessClock, hiddenSlots } = keyspace;
   const chunks: Uint8Array[] = [];
   new Snapshot(
@@ -24,7 +32,7 @@ export function writeCopy({ context: { keyspace }, rdbSave }: Source): Uint8Arra
       facts: { ...rdbSave.facts(false), access: accessClock.isLfu ? 'frequency' : 'idle' },
       checksum: false,
       keyDelayUsec: () => 0,
-      ...(hiddenSlots?.isEmpty === false && { slots: allBut(hiddenSlots) }),
+      ...(!withHidden && hiddenSlots?.isEmpty === false && { slots: allBut(hiddenSlots) }),
     },
     false,
   ).finish();

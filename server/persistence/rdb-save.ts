@@ -271,6 +271,7 @@ export class RdbSave implements SnapshotJob {
     context.effects.dirty = Math.max(0, context.effects.dirty - changes);
     this.lastSavedAtMs = context.clock.now();
     this.lastSucceeded = true;
+    context.lifecycle.datasetStored('rdb');
   }
 
   /** Starts a background save if one is scheduled, or a save point is reached. */

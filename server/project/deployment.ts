@@ -78,14 +78,14 @@ export class Deployment {
     );
   }
 
-  /** Only the first node keeps data. A replica gets a directory so that it does not overwrite that node's files. */
+  /** Only the first node's files last. A replica has its own, from which it recovers if it crashes after a failover. */
   private startReplica(index: number, plan: StartupPlan, options: ClusterOptions): Promise<void> {
     const [primary] = this.nodes;
     const { config, parameters } = plan;
     const settings = portsOfNode(config, index, ['tls-port', 'http-port']);
-    settings.set('appendonly', 'no').set('save', '');
     if (parameters.includes('dir'))
       settings.set('dir', join(config.path('dir'), `replica-${index}`));
+    else settings.set('appendonly', 'no').set('save', '');
     const port = this.ports.nodePorts[index] ?? 0;
     const own = { clock: primary.clock, data: {}, port, replicaOf: primary };
     const { server, ready } = startPlanned(planWith(plan, settings), { ...options, ...own });

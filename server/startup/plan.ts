@@ -22,6 +22,8 @@ export interface StartupPlan {
   readonly directives?: Omit<Directives, 'loadmodule'>;
   /** ACL rules by username: the option `users`. */
   readonly users: Readonly<Record<string, string>>;
+  /** Whether `dir` is deleted at exit. */
+  readonly isTemporary?: boolean;
   /** Set if the server has a log. Otherwise its warnings go to the application. */
   readonly openLog?: (config: Config) => LogWriter;
   /** Prepares the server for a program: called after the modules are loaded, and before users may name commands. */

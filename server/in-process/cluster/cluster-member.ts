@@ -35,6 +35,8 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
     };
     cluster.load();
     this.myself = cluster.state.myself;
+    // It may have won an election while the previous engine was saving.
+    if (this.myself.isPrimary) engine.primaryLink.promote();
     cluster.start(() => ({ tcp: this.port, tls: this.tlsPort }));
     const port = engine.context.config.values.clusterPort;
     const bus: MemoryAddress = { host: LOOPBACK_ADDRESS, port, isInMemory: true };

@@ -59,10 +59,27 @@ export async function startServers(
         showTrueSettings(server, own);
       });
     }
-    if (!keepsData) timeline.push(...deployment.servers);
+    if (keepsData) saveReplicas(deployment);
+    else timeline.push(...deployment.servers);
     return { deployment, setup, sockets };
   } catch (cause) {
     throw failureOf(described, cause);
+  }
+}
+
+/**
+ * A replica gets its data from memory, so its RDB file is missing or from an earlier run. If it crashed as a primary, that
+ * file would replace the stored data. So it saves when it is promoted, and at startup if Sentinels could promote it later.
+ */
+function saveReplicas({ nodes, sentinels }: Deployment): void {
+  for (const node of nodes) {
+    const save = (): void => {
+      const { context, rdbSave } = node.engine;
+      const hasOwnRdb = !context.config.values.appendonly && !node.setup.sharesDir;
+      if (hasOwnRdb && context.dataset.isSettled) context.background.run(() => rdbSave.save());
+    };
+    if (sentinels.length > 0 && node.engine.context.isReplica) save();
+    node.lifetime.onRoleChange = () => node.engine.context.isReplica || save();
   }
 }
 
@@ -144,6 +161,7 @@ function returnDataToFirst({ nodes, sentinels }: Deployment, tell: (text: string
   try {
     if (first.isClosed) throw new Error('the first node, which has the files, was shut down');
     const snapshot = promoted.snapshot();
+    first.lifetime.onRoleChange = () => {};
     // That ends a full sync, after which it would not save.
     first.engine.primaryLink.promote();
     restore(first.engine, snapshot, { expiry: 'dates' });

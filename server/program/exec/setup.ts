@@ -70,6 +70,7 @@ export async function setupOf(
       ...planWith(given, [...defaultsFor(given), ['dir', dir]]),
       directives: args.directives,
       modules: [...imported, ...given.modules],
+      isTemporary: !keepsData,
       openLog,
     };
     const { clusterEnabled, port } = config.values;

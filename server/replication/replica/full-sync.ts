@@ -34,7 +34,7 @@ export interface SyncOwner extends RdbReceiverOptions {
 export interface FullSyncReceiverParts {
   readonly aof: Aof;
   readonly loading: Loading;
-  readonly missingData: Pick<MissingData, 'clear' | 'datasetDropped'>;
+  readonly missingData: Pick<MissingData, 'datasetDropped' | 'replaced'>;
 }
 
 /** A sync under way. `load` is null until its first bytes are here. */
@@ -137,7 +137,7 @@ export class FullSyncReceiver {
       this.end();
       const path = load.keepFile?.() ?? null;
       this.parts.loading.end();
-      this.parts.missingData.clear();
+      this.parts.missingData.replaced(path !== null);
       this.context.effects.dirty++;
       sync.owner.ended(true);
       log.notice('PRIMARY <-> REPLICA sync: Finished with success');

@@ -5,14 +5,18 @@
  * a full sync, and goes on after a write that failed. This server stays up and asks for a full resync, and until that
  * succeeds it tells Sentinels, its cluster and load balancers that it is unfit. Only an operator can promote it.
  */
-import { existsSync } from 'node:fs';
-import { removeQuietly, withFile } from '../../../persistence/disk.js';
+import { existsSync, statSync } from 'node:fs';
+import { removeQuietly, withFile, writeWhole } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { usesScratchFiles } from '../../persistence/scratch-file.js';
 
 const WRITE_FAILED = 'it could not apply a write of the primary';
+
+/** What is wrong with a dataset, and the content of the marker file that records it. */
+const MARKS = { 'missing-write': '', 'other-shard': 'other-shard\n' };
+type Flaw = keyof typeof MARKS;
 
 export interface MissingDataParts {
   /** Constructed after this part. */
@@ -28,7 +32,9 @@ export class MissingData {
   private readonly context: ServerContext;
   private readonly parts: MissingDataParts;
   private cause: string | null = null;
-  /** The empty file that makes a failed write known after a restart; null while there is none. */
+  /** What a restart from the files would find. After a diskless sync, it lasts until they are replaced. */
+  private storedFlaw: Flaw | null = null;
+  /** The file that records `storedFlaw`; null while there is none. */
   private marker: string | null = null;
 
   constructor(context: ServerContext, parts: MissingDataParts) {
@@ -56,40 +62,83 @@ export class MissingData {
 
   /** @param detail - For INFO. The log has it already. */
   writeFailed(detail: string): void {
-    const { disk, log } = this.context;
     this.begin(WRITE_FAILED);
     this.cause = `${WRITE_FAILED} (${detail})`;
-    this.marker ??= this.markerPath;
-    try {
-      if (this.marker !== null) withFile(disk, this.marker, 'w', () => {});
-    } catch (error) {
-      log.warning(`Cannot create ${this.marker}: ${systemErrorText(error)}`);
-    }
+    this.mark('missing-write');
   }
 
-  /** Called when the server has started in its role. Returns whether it lacked a write when it ended. */
+  /** @internal */
+  joinedShard(): void {
+    this.isNewInShard = true;
+    if (this.storedFlaw === null) this.mark('other-shard');
+  }
+
+  /** Called when the server has loaded its files in its role. Returns whether they lack a write. */
   recall(): boolean {
     const path = this.markerPath;
-    if (path === null || !existsSync(path)) return false;
-    this.marker = path;
-    if (this.context.isReplica) this.begin(`${WRITE_FAILED} before its restart`);
-    else this.clear();
-    return this.context.isReplica;
+    if (path !== null && existsSync(path)) {
+      this.marker = path;
+      this.storedFlaw = statSync(path).size > 0 ? 'other-shard' : 'missing-write';
+    }
+    if (!this.context.isReplica) this.clear();
+    if (this.storedFlaw === 'other-shard') this.isNewInShard = true;
+    if (this.storedFlaw !== 'missing-write') return false;
+    this.begin(`${WRITE_FAILED} before its restart`);
+    return true;
   }
 
-  /** The link to the primary is up, after a full or a partial sync. */
+  /** Continues after an in-process restart, which may have no marker file. @internal */
+  inherit(previous: MissingData, hasSameData: boolean): void {
+    this.storedFlaw = previous.storedFlaw;
+    this.marker = previous.marker;
+    if (!hasSameData) return;
+    this.cause = previous.cause;
+    this.isNewInShard = previous.isNewInShard;
+  }
+
+  /** The link to the primary is up. If that has needed no full sync, the data was this shard's after all. */
   synced(): void {
-    this.isNewInShard = false;
+    if (this.isNewInShard) this.clear();
     this.onSynced();
   }
 
-  /** A full sync has succeeded, or an operator has declared the data good by promoting the replica. */
+  /** A full sync has succeeded. @param hasReplacedRdb - Whether its file is now `dbfilename`. @internal */
+  replaced(hasReplacedRdb: boolean): void {
+    const { values } = this.context.config;
+    this.clearMemory();
+    if (hasReplacedRdb || !existsSync(filePath(values, values.dbfilename))) this.stored('rdb');
+  }
+
+  /** See `Lifecycle.datasetStored`. @internal */
+  stored(kind: 'aof' | 'rdb'): void {
+    const isLoadedAtStartup = this.context.config.values.appendonly === (kind === 'aof');
+    if (isLoadedAtStartup && this.cause === null && !this.isNewInShard) this.clear();
+  }
+
+  /** The data and the files are good, or an operator has declared so by promoting the replica. */
   clear(): void {
+    this.clearMemory();
+    if (this.marker !== null) removeQuietly(this.context.disk, this.marker);
+    this.marker = null;
+    this.storedFlaw = null;
+  }
+
+  private clearMemory(): void {
     this.context.dataset.isDropped = false;
     this.cause = null;
     this.isNewInShard = false;
-    if (this.marker !== null) removeQuietly(this.context.disk, this.marker);
-    this.marker = null;
+  }
+
+  private mark(flaw: Flaw): void {
+    const { disk, log } = this.context;
+    this.storedFlaw = flaw;
+    this.marker ??= this.markerPath;
+    if (this.marker === null) return;
+    try {
+      withFile(disk, this.marker, 'w', (file) => writeWhole(file, Buffer.from(MARKS[flaw])));
+    } catch (error) {
+      log.warning(`Cannot create ${this.marker}: ${systemErrorText(error)}`);
+    }
   }
 
   private begin(cause: string): void {

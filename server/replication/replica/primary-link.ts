@@ -448,6 +448,8 @@ export class PrimaryLink implements HandshakeHost {
         // Only now: a sync that breaks off leaves the old position, with its database.
         primaryStream.database = position.database ?? loading.position.database;
         this.hasCachedPrimary = true;
+        // The data is recent enough for a failover, even if the stream never begins.
+        this.handshake.downSinceMs = this.nowMs;
         this.rdbChannel?.close();
         this.rdbChannel = null;
         if (socket.destroyed) this.lost();

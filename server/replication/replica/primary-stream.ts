@@ -52,6 +52,7 @@ export interface PrimaryStreamParts {
   readonly aof: Pick<Aof, 'syncedOffset'>;
   /** Constructed after this part. */
   readonly primaryLink: {
+    readonly position: object | null;
     heard(): void;
     forceFullResync(reason: string): void;
     writeFailed(detail: string): void;
@@ -97,7 +98,8 @@ export class PrimaryStream {
 
   /** Where the dataset stands in the replication stream; null without one, and while the primary's requests run. */
   get position(): FileMetadata['replication'] {
-    const { clients, replication } = this.parts;
+    const { clients, primaryLink, replication } = this.parts;
+    if (this.context.isReplica && primaryLink.position === null) return null;
     // The offset moves only at the end of the primary's turn.
     return clients.serving?.isPrimary ? null : replication.positionIn(this.database);
   }

@@ -168,6 +168,23 @@ const WITHOUT_SHARD_DATA = {
     await scene.awaited(ask(replica, `cluster replicate ${id}`));
     return primary;
   },
+  'has restarted with the keys of its former shard': async (scene: Scene, nodes) => {
+    const primary = await WITHOUT_SHARD_DATA['has only the keys of its former shard'](scene, nodes);
+    await ask(nodes[3], 'save');
+    await scene.crash(nodes[3]);
+    return primary;
+  },
+  "has loaded its former shard's file after a diskless sync": async (
+    scene: Scene,
+    [, primary, , replica],
+  ) => {
+    await ask(replica, 'save', 'config set repl-diskless-load swapdb');
+    await scene.awaited(ask(replica, `cluster replicate ${await ask(primary, 'cluster myid')}`));
+    await scene.inSync(primary, replica);
+    await ask(primary, 'config set repl-diskless-sync-delay 60');
+    await scene.crash(replica);
+    return primary;
+  },
 };
 
 for (const [name, loseData] of Object.entries(WITHOUT_SHARD_DATA)) {
@@ -195,6 +212,34 @@ for (const [name, loseData] of Object.entries(WITHOUT_SHARD_DATA)) {
     await scene.until(async () => !/slave|nofailover/.test(await view()), 50);
     t.match(await infoOf(replica), /role:master/);
   });
+}
+
+for (const [load, appendonly, needsSave] of [
+  ['disabled', 'no', false],
+  ['disabled', 'yes', false],
+  ['swapdb', 'no', true],
+  ['swapdb', 'yes', false],
+]) {
+  slowTest(
+    `the mark of another shard goes with its files: ${load}, AOF ${appendonly}`,
+    async (t) => {
+      const scene = new Scene(t);
+      const [, primary, replica] = await scene.cluster(2, 3, {
+        appendonly,
+        'repl-diskless-load': load,
+      });
+      const isMarked = () => existsSync(join(replica.folder, 'dump.rdb.incomplete'));
+      const id = await ask(primary, 'config set repl-diskless-sync-delay 1', 'cluster myid');
+      await scene.idle(replica);
+      await scene.awaited(ask(replica, 'save', `cluster replicate ${id}`));
+      t.equal(isMarked(), true);
+      await scene.inSync(primary, replica);
+      await scene.idle(replica);
+      t.equal(isMarked(), needsSave);
+      await ask(replica, 'save');
+      t.equal(isMarked(), false);
+    },
+  );
 }
 
 t.test('a replica that evicts stays fit when a write meets an evicted key', async (t) => {

@@ -67,6 +67,46 @@ t.test("stored keys survive a Sentinel's failover while other keys expire", asyn
   t.hasStrict(await run(exec('--dir=data', ...count), { PORT: first }), { stdout: ':500\n' });
 });
 
+for (const [topology, appendonly] of [
+  ['Sentinel', 'yes'],
+  ['Sentinel', 'no'],
+  ['cluster', 'no'],
+]) {
+  t.test(`stored keys survive a ${topology} failover and a crash: AOF ${appendonly}`, async (t) => {
+    const first = await freePorts(3);
+    const [second, port] = [first + 1, first + 2];
+    const addresses = [`localhost:${first}`, `localhost:${second}`];
+    const [options, failover] =
+      topology === 'cluster'
+        ? [{ shards: 1 }, `${second}, 'CLUSTER', 'FAILOVER'`]
+        : [
+            { sentinel: { name: 'main', addresses: `localhost:${port}` } },
+            `${port}, 'SENTINEL', 'FAILOVER', 'main'`,
+          ];
+    const crash = `
+      const { ask } = require('./ask.cjs');
+      (async () => {
+        await ask(${first}, 'SET', 'order', 'paid');
+        await ask(${first}, 'SAVE');
+        while ((await ask(${second}, 'DBSIZE')) !== ':1');
+        while ((await ask(${failover})) !== '+OK');
+        while ((await ask(${second}, 'SET', 'order', 'paid')) !== '+OK');
+        require('node:net').connect(${second}, '127.0.0.1').resume().write('DEBUG CRASH-AND-RECOVER\\r\\n');
+      })();`;
+    const { run } = project(t, {
+      'valkey-ts.config.json': { listen: true, servers: [{ addresses, replicas: 1, ...options }] },
+      'crash.cjs': crash,
+      'send.cjs': SEND,
+    });
+    const stored = ['--dir=data', `--appendonly=${appendonly}`];
+    t.matchStrict(await run(exec(...stored, '--', 'node', 'crash.cjs')), {
+      code: 0,
+      stderr: /CRASH-AND-RECOVER discards/,
+    });
+    t.hasStrict(await run(exec(...stored, ...send('DBSIZE')), { PORT: first }), { stdout: ':1\n' });
+  });
+}
+
 t.test('CONFIG SET cannot move a server of exec', async (t) => {
   const { run } = project(t, { 'send.cjs': SEND });
   const [port, other] = [await freePort(), await freePort()];

@@ -1,0 +1,27 @@
+/**
+ * Decides where the next engine of an in-process server gets its data. Its replication ID and offset always come from the
+ * same place, because they describe exactly one dataset.
+ */
+
+/** What a restart is asked to keep: all data, what the files have (a crash), or nothing. @internal */
+export type KeptData = 'all' | 'files' | 'none';
+
+/** @internal */
+export type RestartSource = 'memory' | 'files' | 'nothing';
+
+/** @internal */
+export interface RestartFacts {
+  /** False after an unfinished load or full sync. */
+  readonly isMemoryWhole: boolean;
+  /** The AOF that a startup would load. It is stale if it was turned off, awaits a rewrite or could not be written. */
+  readonly aof: 'none' | 'stale' | 'current';
+  /** Whether the RDB file, if there is one, is this server's. Asked only when it matters, because it may warn. */
+  ownsRdb(): boolean;
+}
+
+/** @internal */
+export function restartSource(kept: KeptData, facts: RestartFacts): RestartSource {
+  if (kept === 'none') return 'nothing';
+  if (kept === 'all' && facts.isMemoryWhole) return facts.aof === 'current' ? 'files' : 'memory';
+  return facts.aof !== 'none' || facts.ownsRdb() ? 'files' : 'nothing';
+}
