@@ -36,7 +36,9 @@ export interface DocumentReader {
   open(entry: Ref): boolean;
   /** When the first of the fields expires that were read since `open`; Infinity for never. */
   readonly expireAtMs: number;
-  /** Makes a field count for `expireAtMs` without reading its value. */
+  /** The latest expire time of those that were missing only because they have expired; -Infinity if none was. */
+  readonly lapsedAtMs: number;
+  /** Makes a field count for these times without reading its value. */
   find?(identifier: string): unknown;
   /** The value of a field as replies show it. */
   value(identifier: string): string | undefined;
@@ -77,6 +79,7 @@ function textOf(
 
 export class HashDocumentReader implements DocumentReader {
   expireAtMs = Infinity;
+  lapsedAtMs = -Infinity;
   readonly isSingleValue = true;
   private readonly keyspace: Keyspace;
   private readonly hash = new HashValue();
@@ -90,12 +93,17 @@ export class HashDocumentReader implements DocumentReader {
     if (this.keyspace.entries.type(entry) !== Type.hash) return false;
     this.hash.open(this.keyspace, entry);
     this.expireAtMs = Infinity;
+    this.lapsedAtMs = -Infinity;
     return true;
   }
 
   find(identifier: string): ValueView | undefined {
     const { hash } = this;
-    if (!hash.find(this.scratch.of(identifier), 0, identifier.length)) return undefined;
+    if (!hash.find(this.scratch.of(identifier), 0, identifier.length)) {
+      if (hash.foundExpired)
+        this.lapsedAtMs = Math.max(this.lapsedAtMs, Number(hash.foundExpireTime));
+      return undefined;
+    }
     const atMs = Number(hash.foundExpireTime);
     if (atMs !== NEVER) this.expireAtMs = Math.min(this.expireAtMs, atMs);
     return hash.value;
@@ -147,6 +155,7 @@ export function checkPaths(
 
 export class JsonDocumentReader implements DocumentReader {
   readonly expireAtMs = Infinity;
+  readonly lapsedAtMs = -Infinity;
   isSingleValue = true;
   private readonly keyspace: Keyspace;
   private readonly workspace: Workspace;

@@ -14,6 +14,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
+import { DocumentSet } from '../store/document-set.js';
 import { Documents } from '../store/documents.js';
 import { NameQueue } from '../store/name-queue.js';
 import { NameBuffer } from '../store/names.js';
@@ -86,8 +87,10 @@ export class SearchIndex {
   private readonly deadlines: NumberIndex;
   /** Keys that could not be indexed for lack of memory. A query indexes them first. */
   private readonly stale = new TextSet();
-  /** The latest expire time of what was left out while its key still existed. */
+  /** The latest expire time of what was left out while its key still existed. It returns if the clock is set back. */
   private lapsedAtMs = -Infinity;
+  /** Documents that were indexed without an expired field. A primary or an import source can still renew that field. */
+  private readonly incomplete = new DocumentSet(0);
   private backfill: Backfill | null = null;
   /** Keys that were scanned, and are still to be indexed. They accumulate while another index advances the scan. */
   private readonly pending: NameQueue;
@@ -165,11 +168,11 @@ export class SearchIndex {
   retime(key: string): boolean {
     const { database, documents, source } = this;
     const document = documents.find(key);
-    if (document < 0 || this.stale.has(key)) return false;
-    if (this.deadlines.get(document) < expiredBefore(this.keyspace.clock)) return false;
+    if (document < 0 || this.stale.has(key) || this.incomplete.has(document)) return false;
     const entry = documents.entryIn(database, document);
     if (entry === NONE || !source.open(entry)) return false;
     for (const { identifier } of this.schema.fields) source.find?.(identifier);
+    if (source.lapsedAtMs > -Infinity) return false;
     // It stays stale if there is no memory for the deadline.
     this.stale.add(key);
     this.setDeadline(document, entry);
@@ -207,8 +210,10 @@ export class SearchIndex {
     this.keyspace.heap.beginWork();
     const entry = database.entryOf(this.scratch.of(key), 0, key.length);
     const known = documents.find(key);
-    if (entry !== NONE) this.noteLapse(entry, known);
-    if (entry === NONE || database.isExpired(entry) || !source.open(entry)) {
+    const isExpired = entry !== NONE && database.isExpired(entry);
+    if (isExpired)
+      this.lapsedAtMs = Math.max(this.lapsedAtMs, this.keyspace.entries.expireAtMs(entry));
+    if (entry === NONE || isExpired || !source.open(entry)) {
       if (known >= 0) this.remove(known);
       return;
     }
@@ -216,6 +221,9 @@ export class SearchIndex {
     const document = known >= 0 ? known : documents.add(key);
     for (const watcher of this.watchers) watcher.documentChanged(document, false);
     if (!this.updateFields(document)) return this.remove(document);
+    this.lapsedAtMs = Math.max(this.lapsedAtMs, source.lapsedAtMs);
+    if (source.lapsedAtMs > -Infinity) this.incomplete.add(document);
+    else this.incomplete.delete(document);
     this.setDeadline(document, entry);
   }
 
@@ -234,15 +242,6 @@ export class SearchIndex {
         return false;
     }
     return true;
-  }
-
-  /** Notes a document that has expired but is not deleted yet: it must be indexed again if the clock is set back. */
-  private noteLapse(entry: Ref, document: number): void {
-    const { clock, entries } = this.keyspace;
-    const atMs = this.database.hasExpired(entry)
-      ? entries.expireAtMs(entry)
-      : this.deadlines.get(document);
-    if (atMs > this.lapsedAtMs && atMs < expiredBefore(clock)) this.lapsedAtMs = atMs;
   }
 
   private remove(document: number): void {
