@@ -8,6 +8,7 @@ import type { RowValue } from './aggregate/values.js';
 import type { Aggregation } from './aggregation.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { ReplyTarget } from './query/list-reply.js';
+import { bytesOfMatches } from './query/matches.js';
 import { MAX_CURSORS } from './redis/aggregate.js';
 import { redisRowsReply } from './redis/replies.js';
 import { Cost, WorkBudget } from './store/work-budget.js';
@@ -15,8 +16,6 @@ import { failure } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
 
 const BYTES_PER_VALUE = 48;
-/** For each document of the index: a few bitmaps of a suspended query, and the scores of a ranked one. */
-const BYTES_PER_DOCUMENT = { unranked: 1 / 2, ranked: 14 };
 /** Cursors may hold this share of `maxmemory` even if none is free, which is the normal state of a cache. */
 const RESERVED_SHARE = 0.1;
 const TOO_LARGE = failure(
@@ -145,11 +144,9 @@ export class Cursors {
       throw failure('Too many cursors allocated for index');
     const { arena, clock, heap, settings } = this.keyspace;
     const { gather, plan } = cursor.aggregation;
-    const documents = cursor.steps !== null && gather === null ? cursor.index.documents.end : 0;
+    const holdsMatches = cursor.steps !== null && gather === null;
     const before = cursor.bytes;
-    cursor.bytes =
-      cursor.rowBytes +
-      Math.ceil(documents * BYTES_PER_DOCUMENT[plan.query.scorer ? 'ranked' : 'unranked']);
+    cursor.bytes = cursor.rowBytes + (holdsMatches ? bytesOfMatches(cursor.index, plan.query) : 0);
     const maxBytes = settings.maxmemory || Infinity;
     const freeBytes = maxBytes - arena.usedBytes - arena.outsideBytes - arena.bufferBytes;
     if (cursor.bytes > before) {

@@ -97,6 +97,7 @@ export class SearchState implements ModuleState {
 
   slice(budgetMs: number): boolean {
     this.cursors.sweep();
+    this.peer?.kept.sweep();
     const { clock } = this.host.keyspace;
     const untilMs = clock.elapsedMs() + budgetMs;
     for (const index of this.registry.all) {
@@ -116,5 +117,6 @@ export class SearchState implements ModuleState {
   close(): void {
     for (const index of this.registry.all) this.registry.drop(index, true);
     this.cursors.sweep();
+    this.peer?.kept.sweep();
   }
 }

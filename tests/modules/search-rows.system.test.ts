@@ -5,6 +5,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import t from 'tap';
 import { splitAggregate } from '../../modules/search/cluster/split-query.js';
+import { QueryEvaluator } from '../../modules/search/query/evaluation.js';
+import { Documents } from '../../modules/search/store/documents.js';
 import { finish } from '../../modules/search/store/work-budget.js';
 import { startCluster } from '../helpers/library.js';
 import { startWithIndex, startWithSearch, wordsOf } from '../helpers/search.js';
@@ -116,8 +118,8 @@ t.test('a reply that waits for its client evicts nothing', async (t) => {
 async function startShards(t, count) {
   const cluster = await startCluster(t, { emulate: 'redis', shards: 2 });
   const run = (line) => cluster.nodes[0].call(...wordsOf(line));
-  await run('FT.CREATE i SCHEMA n NUMERIC');
-  for (let n = 0; n < count; n++) await cluster.call('HSET', n, 'n', n);
+  await run('FT.CREATE i SCHEMA n NUMERIC t TEXT gone TAG INDEXMISSING');
+  for (let n = 0; n < count; n++) await cluster.call('HSET', n, 'n', n, 't', `red fox w${n % 3}x`);
   return { cluster, run };
 }
 
@@ -155,3 +157,50 @@ t.test(
     t.equal(`${numbers.sort((a, b) => a - b)}`, `${ALL}`);
   },
 );
+
+const transientBytesOf = ({ nodes }) =>
+  nodes.map((node) => node.engine.context.arena.transientBytes);
+
+t.test('each shard evaluates the query of a cursor once', async (t) => {
+  const { cluster, run } = await startShards(t, 2 * COUNT);
+  const evaluations = t.capture(QueryEvaluator.prototype, 'run', QueryEvaluator.prototype.run);
+  const keys = t.capture(Documents.prototype, 'keyBytes', Documents.prototype.keyBytes);
+  for (const query of ['ismissing(@gone)', '*1x*', '%fax%', `'"red fox"' ADDSCORES`, '-@n<4000']) {
+    const line = `FT.AGGREGATE i ${query} LOAD 1 @n DIALECT 2`;
+    const expected = numbersIn(await run(line));
+    const [once, keysAtOnce] = [evaluations().length, keys().length];
+    const numbers = await readAll(run, await run(`${line} WITHCURSOR COUNT 100`));
+    t.equal(`${numbers.sort()}`, `${expected.sort()}`, query);
+    t.equal(evaluations().length, once);
+    t.ok(keys().length <= keysAtOnce + 2 * numbers.length);
+    t.strictSame(transientBytesOf(cluster), [0, 0]);
+  }
+});
+
+t.test('the matches that a shard keeps follow its keys, and are freed when idle', async (t) => {
+  const { cluster, run } = await startShards(t, COUNT);
+  const random = seeded(t);
+  for (const query of ['w1x', 'w1x ADDSCORES']) {
+    const line = `FT.AGGREGATE i ${query} LOAD 1 @n`;
+    await run(`FT.CURSOR DEL i ${(await run(`${line} WITHCURSOR COUNT 100`))[1]}`);
+    // Exchanging texts keeps the statistics, and recreating the keys exchanges their document numbers.
+    for (let n = 0; n < 600; n += 2) {
+      const texts = [await cluster.call('HGET', n, 't'), await cluster.call('HGET', n + 1, 't')];
+      if (random.int(2) === 0) for (const key of [n, n + 1]) await cluster.call('DEL', key);
+      for (const key of [n, n + 1]) await cluster.call('HSET', key, 'n', key, 't', texts.pop());
+    }
+    await cluster.moveSlots(ALL.slice(600, 630).map(String), cluster.nodes[0]);
+    const [[, ...head], id] = await run(`${line} WITHCURSOR COUNT 100`);
+    const [[, ...rest]] = await run(`FT.CURSOR READ i ${id} COUNT ${COUNT}`);
+    t.equal(`${[...head, ...rest].sort()}`, `${(await run(line)).slice(1).sort()}`, query);
+  }
+  const first = await run('FT.AGGREGATE i * LOAD 1 @n WITHCURSOR COUNT 100');
+  const { watchers } = cluster.nodes[0].engine.modules.loaded.find((one) => one.state?.registry)
+    .state.registry.all[0];
+  t.equal(watchers.size, 1);
+  await cluster.clock.advance(31_000);
+  t.equal(watchers.size, 0);
+  t.equal((await readAll(run, first)).length, COUNT);
+  for (let n = 0; n < 130; n++) await run(`FT.AGGREGATE i -@n:[${n},${n}] LIMIT 0 1 WITHCURSOR`);
+  t.equal(watchers.size, 128);
+});

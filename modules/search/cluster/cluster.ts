@@ -17,6 +17,7 @@ import { askAll } from './asking.js';
 import { type CatalogEntry, isSameDefinition } from './catalog.js';
 import { CANNOT_WAIT, FanOut, slotsOf } from './fan-out.js';
 import { CatalogGossip, type CatalogMessage } from './gossip.js';
+import { KeptMatches } from './kept-matches.js';
 import { type IndexMessage, noAnswer, partsOf } from './messages.js';
 import { answerAboutIndex, deleteOwnDocuments, type ShardParts } from './shard.js';
 import { KeyFilter, type Share, sharesOf } from './shares.js';
@@ -24,11 +25,13 @@ import { ALL_ACCEPTED, type Gather } from './split-query.js';
 
 export class SearchCluster implements ModulePeer {
   readonly gossip: CatalogGossip;
+  readonly kept: KeptMatches;
   private readonly parts: ShardParts;
 
   constructor(host: ModuleHost<SearchSettings>, cluster: ModuleCluster, registry: Registry) {
     this.gossip = new CatalogGossip(host, cluster, registry);
-    this.parts = { host, cluster, registry, gossip: this.gossip };
+    this.kept = new KeptMatches(host.keyspace);
+    this.parts = { host, cluster, registry, gossip: this.gossip, kept: this.kept };
   }
 
   answer(body: string, callerFor: CallerFor): Steps<readonly string[]> {
@@ -80,7 +83,6 @@ export class SearchCluster implements ModulePeer {
     ];
     return (split, statistics, slots) => {
       const { kind, query } = split;
-
       let index: CatalogEntry | undefined;
       const requestFor = (share: Share) => {
         index ??= this.entryOf(scope.index);
@@ -91,6 +93,7 @@ export class SearchCluster implements ModulePeer {
           isProfiled,
           words,
           share,
+          fetchedSlots: slots,
           emulate: host.emulate,
           ...ALL_ACCEPTED,
           ...(statistics && { statistics }),
@@ -99,7 +102,12 @@ export class SearchCluster implements ModulePeer {
       };
       return new FanOut({
         cluster,
-        scope: { ...scope, ...(statistics && { statistics }) },
+        scope: this.kept.scopeFor(
+          cluster.state,
+          { ...scope, ...(statistics && { statistics }) },
+          words,
+          slots,
+        ),
         split,
         mayWait,
         requestFor,

@@ -1,6 +1,7 @@
 /** What the search modules of a cluster ask each other about an index, as JSON. */
 
 import type { ClusterNode } from '../../../cluster/node.js';
+import type { SlotRange } from '../../../datatypes/store/slots/slots.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Emulated } from '../../module.js';
 import type { PeerOutcome } from '../../peers.js';
@@ -23,6 +24,8 @@ export type IndexMessage = { readonly index: CatalogEntry } & (
       /** The request's words after the name of the index. */
       readonly words: readonly string[];
       readonly share: Share;
+      /** Set for the fetch of a cursor, which will ask for the later slots next. */
+      readonly fetchedSlots?: SlotRange | undefined;
     })
   | { readonly type: 'info' }
   | {

@@ -15,6 +15,7 @@ import type { SearchSettings } from '../syntax/settings.js';
 import { type CatalogEntry, isSameDefinition } from './catalog.js';
 import { answerShare, packAnswer } from './fan-out.js';
 import type { CatalogGossip } from './gossip.js';
+import type { KeptMatches } from './kept-matches.js';
 import { absent, type IndexMessage } from './messages.js';
 import { slotOf } from './shares.js';
 import {
@@ -35,6 +36,7 @@ export interface ShardParts {
   readonly cluster: ModuleCluster;
   readonly registry: Registry;
   readonly gossip: CatalogGossip;
+  readonly kept: KeptMatches;
 }
 
 export function* answerAboutIndex(
@@ -61,7 +63,12 @@ export function* answerAboutIndex(
   if (!share.slots.every(([first, last]) => first >= 0 && last < SLOT_COUNT)) throw INVALID_SHARE;
   const { emulate = 'valkey', statistics } = message;
   allow(isProfiled ? 'ft.profile' : `ft.${kind.replace('_STATISTICS', '').toLowerCase()}`, 'read');
-  const scope = { index, settings: host.settings, ...(statistics && { statistics }) };
+  const scope = parts.kept.scopeFor(
+    cluster.state,
+    { index, settings: host.settings, ...(statistics && { statistics }) },
+    words,
+    message.fetchedSlots,
+  );
   const split = splitOf(kind, DIALECTS[emulate], scope, words, message);
   return yield* packAnswer(
     split,

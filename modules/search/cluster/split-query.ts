@@ -183,13 +183,13 @@ export function splitAggregate(
   };
 }
 
-/** Each fetch of a cursor runs the query again, so it aims at this many rows even if pages are smaller. */
+/** Each fetch of a cursor is a round trip, so it aims at this many rows even if pages are smaller. */
 const MIN_FETCHED_ROWS = 256;
 const MAX_RANGE_GROWTH = 4;
 
 /**
  * Adds the rows of all shards to a pipeline. A cursor fetches one range of slots at a time, sized by the rows of the last
- * one. Shards therefore keep no state for it, and slots may move between two pages.
+ * one. It therefore depends on no state of the shards, and slots may move between two pages.
  */
 export function* gatherRows(
   gather: Gather,

@@ -5,6 +5,7 @@
  * again. So the matches are exactly those of one moment, and a document that is read later still matches then.
  */
 
+import { keySlot, type SlotRange } from '../../../datatypes/store/slots/slots.js';
 import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { VectorFieldIndex } from '../index/fields.js';
@@ -19,6 +20,9 @@ import type { DocumentMatcher } from './matcher.js';
 import type { Knn, Query } from './query.js';
 import { type CorpusStatistics, Ranking } from './ranking.js';
 
+/** Listing a key and finding its document costs about as much as this many tests of a known slot. */
+const SLOT_TESTS_PER_KEY = 32;
+
 /** Where a query runs. */
 export interface QueryScope {
   readonly index: SearchIndex;
@@ -27,6 +31,8 @@ export interface QueryScope {
   readonly accepts?: (key: Uint8Array) => boolean;
   /** Lists the keys that `accepts` may accept. Null unless there are fewer than `max`. */
   readonly fewKeys?: ((max: number) => Iterable<string> | null) | undefined;
+  /** For one fetch of a cursor, which selects from the matches among all keys instead of evaluating the query. Not for KNN. */
+  readonly fetch?: { readonly slots: SlotRange; allMatches(query: Query): CpuSteps<Matches> };
   /** The statistics of the whole cluster, for ranking. Default: those of this server. */
   readonly statistics?: CorpusStatistics;
 }
@@ -49,6 +55,11 @@ interface Changes {
 
 /** Returns whether to continue. It must add any work beyond a few comparisons to the budget. */
 type MatchVisitor = (document: number, distance: number | undefined) => boolean;
+
+/** The memory of suspended matches: a few bitmaps, and the scores of a ranked query. */
+export function bytesOfMatches({ documents }: SearchIndex, { scorer }: Query): number {
+  return Math.ceil(documents.end * (scorer === null ? 1 / 2 : 14));
+}
 
 /** Finds the matches of a query, and hands them to `use`. */
 export function withMatches<Result>(
@@ -109,6 +120,10 @@ export class Matches implements DocumentWatcher {
   private readonly query: Query;
   private ranking: Ranking | null = null;
   private found: DocumentSet | Match[] = [];
+  /** From `QueryScope.fetch`. It may stop watching the index, but only after this object has begun to. */
+  private whole: Matches | undefined;
+  /** By document: its slot plus one, or 0 if no fetch has needed it yet. */
+  private slots: Uint16Array | undefined;
 
   constructor(scope: QueryScope, query: Query) {
     const { filter, knn } = query;
@@ -131,6 +146,7 @@ export class Matches implements DocumentWatcher {
     this.changes.unjudged.add(document);
     this.changes.rewritten.add(document);
     if (isRemoved) this.changes.removed.add(document);
+    if (this.slots !== undefined) this.slots[document] = 0;
   }
 
   get count(): number {
@@ -140,25 +156,28 @@ export class Matches implements DocumentWatcher {
   *find(): CpuSteps {
     const { evaluator, filter, knn, scope } = this;
     const { scorer } = this.query;
+    this.whole = scope.fetch && (yield* scope.fetch.allMatches(this.query));
     const statistics =
       scorer && (scope.statistics ?? (yield* corpusStatistics(scope, filter, evaluator)));
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
-    if (scorer === null || statistics === null) return;
+    this.ranking = this.whole?.ranking ?? null;
+    if (scorer === null || statistics === null || this.ranking !== null) return;
     this.ranking = new Ranking(evaluator, filter, this.asSet(), scorer, statistics);
     yield* this.ranking.scoreMatches();
   }
 
+  /** Returns a copy. */
   private asSet(): DocumentSet {
-    if (!Array.isArray(this.found)) return this.found;
     const set = this.scope.index.documents.newSet();
-    for (const { document } of this.found) set.add(document);
+    if (Array.isArray(this.found)) for (const { document } of this.found) set.add(document);
+    else set.unite(this.found);
     return set;
   }
 
   /** The relevance of a match; undefined if the query has no scorer. */
   scoreOf(document: number): number | undefined {
-    const { changes, ranking } = this;
-    return changes?.rewritten.has(document)
+    const { changes, ranking, whole } = this;
+    return changes?.rewritten.has(document) || whole?.changes?.rewritten.has(document)
       ? ranking?.rescore(document)
       : ranking?.scoreOf(document);
   }
@@ -179,26 +198,52 @@ export class Matches implements DocumentWatcher {
   }
 
   private *filtered(): CpuSteps<DocumentSet> {
-    const { matcher, budget } = this;
-    const { accepts } = this.scope;
-    const set = yield* this.evaluator.run(this.filter);
-    const keys = this.scope.fewKeys?.(set.size / 2);
+    const { budget, whole } = this;
+    const { accepts, fetch } = this.scope;
+    if (whole !== undefined) yield* whole.withChanges(whole.found as DocumentSet);
+    const set = whole?.asSet() ?? (yield* this.evaluator.run(this.filter));
+    const keys = this.scope.fewKeys?.(set.size / (whole === undefined ? 2 : SLOT_TESTS_PER_KEY));
     if (keys) set.intersect(yield* this.documentsOf(keys));
+    else if (whole !== undefined && fetch !== undefined) yield* whole.keepInSlots(set, fetch.slots);
     for (let at = accepts ? set.next(0) : -1; at >= 0; at = set.next(at + 1)) {
       if (!this.changes?.unjudged.has(at) && !this.isAccepted(at)) set.delete(at);
       if (budget.shouldYield(Cost.lookup)) yield;
     }
+    return yield* this.withChanges(set);
+  }
+
+  /** Updates a set of matches by judging the documents that have changed. */
+  private *withChanges(set: DocumentSet): CpuSteps<DocumentSet> {
     if (this.changes === undefined) return set;
+    const { budget, matcher } = this;
     const { removed, unjudged } = this.changes;
     for (let document = 0; ; ) {
       document = unjudged.next(document);
       if (document < 0) document = unjudged.next(0);
       if (document < 0) return set;
-      unjudged.delete(document);
-      removed.delete(document);
       if (this.judge(document)) set.add(document);
       else set.delete(document);
+      // Not earlier: judging can fail, and kept matches outlive the request.
+      unjudged.delete(document);
+      removed.delete(document);
       if (budget.shouldYield(matcher.work)) yield;
+    }
+  }
+
+  /** Documents that were added later may stay, whatever their slot. */
+  private *keepInSlots(set: DocumentSet, [first, last]: SlotRange): CpuSteps {
+    const { documents } = this.scope.index;
+    this.slots ??= new Uint16Array(documents.end);
+    const { budget, slots } = this;
+    for (let at = set.next(0); at >= 0 && at < slots.length; at = set.next(at + 1)) {
+      if (slots[at] === 0 && documents.has(at)) {
+        const key = documents.keyBytes(at);
+        slots[at] = keySlot(key, 0, key.length) + 1;
+        budget.spend(Cost.lookup);
+      }
+      const slot = (slots[at] as number) - 1;
+      if (slot < first || slot > last) set.delete(at);
+      if (budget.shouldYield(Cost.comparison)) yield;
     }
   }
 
