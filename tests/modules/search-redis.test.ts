@@ -215,6 +215,31 @@ t.test('reducers, expressions and LOAD', async (t) => {
   }
 });
 
+t.test('after LOAD *, a number in a hash is also the string that is stored', async (t) => {
+  const { run } = await start(t, [
+    'FT.CREATE i SCHEMA code AS zip NUMERIC n NUMERIC',
+    'HSET a code 01067 n 9.50',
+    'HSET b code 80331 n 10',
+  ]);
+  for (const [stages, expected] of Object.entries({
+    'APPLY strlen(@zip)+strlen(@n) AS x': ['9', '7'],
+    'APPLY startswith("010678",(@zip)) AS x': ['1', '0'],
+    'APPLY upper(@n) AS x SORTBY 2 @n DESC': ['10', '9.50'],
+    'APPLY format("%s",@n) AS x FILTER @n<@zip': ['9.50', '10'],
+    'APPLY parsetime(@n,"%s") AS x': ['9', '10'],
+    'APPLY (""<@n)+(@n<"a")+(@n<"10") AS x': ['3', '2'],
+    'APPLY substr(@zip,0,2) AS x GROUPBY 1 @x': ['01', '80'],
+    'APPLY @n*2 AS n APPLY to_str(@n) AS x': ['19', '20'],
+  })) {
+    const [, ...rows] = await run(`FT.AGGREGATE i * LOAD * ${stages}`);
+    t.strictSame(
+      rows.map((row) => row[row.indexOf('x') + 1]),
+      expected,
+      stages,
+    );
+  }
+});
+
 t.test('SORTBY keeps 10 rows, unless the request asks for another number', async (t) => {
   const { run } = await start(t, ['FT.CREATE i SCHEMA n NUMERIC']);
   for (let n = 0; n < 14; n++) await run(`HSET ${n} n ${n}`);
@@ -435,9 +460,14 @@ t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
     'parsetime("1970-01-02T00:00:00Z", "%FT%TZ")': '86400',
     'parsetime("1970-02", "%Y-%m")': '2592000',
     'substr("pear", -5, 2)': '',
-    '7 / 0': 'nan',
-    '"" + 2': '2',
-    '"" == 0': '1',
+    '7 / 0': 'inf',
+    '-7 / 0': '-inf',
+    '0 / 0': 'nan',
+    '"" == 0': '0',
+    '0 != ""': '1',
+    'ceil("")': 'nan',
+    'year("")': null,
+    'timefmt("")': null,
     '"pear" == 0': '0',
     '"pear" && !""': '1',
     '!"pear" || "false" || "0"': '0',
@@ -451,6 +481,8 @@ t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
     t.strictSame(await applied(expression), expected, expression);
   }
   for (const [expression, error] of Object.entries({
+    '"" + 2': /Could not convert/,
+    '"" < 2': /Could not convert/,
     '@kind * 2': /Could not convert/,
     '@kind < 2': /Could not convert/,
     'strlen(@price)': /expected a string/,

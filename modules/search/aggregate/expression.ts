@@ -4,13 +4,15 @@ import type { HeapGuard } from '../../../datatypes/heap.js';
 import { explained, failure, isBlank } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { BinaryOperator, ExpressionFunction, OperatorTable } from './functions.js';
-import type { RowValue } from './values.js';
+import { asNumber, type RowValue } from './values.js';
 
 export type Expression = (values: readonly RowValue[]) => RowValue;
 
 export interface ExpressionContext {
   /** The position of `@name` among a row's values. @throws {Refusal} When there is no such name. */
   columnOf(name: string): number;
+  /** Reads the numeric field `@name` where a string is expected. Undefined if it remains a number. */
+  storedText?(name: string): Expression | undefined;
   /** The PARAMS that stand before the expression. */
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
@@ -41,6 +43,9 @@ export function compile(text: string, context: ExpressionContext): Expression {
 class ExpressionParser {
   private readonly text: string;
   private readonly context: ExpressionContext;
+  /** The operands that are just `@name`, and those that are constants other than numbers. */
+  private readonly names = new Map<Expression, string>();
+  private readonly strings = new Set<Expression>();
   private at = 0;
   private depth = 0;
 
@@ -82,12 +87,14 @@ class ExpressionParser {
   private chain(level: number): Expression {
     const operators = this.context.operators[level];
     if (operators === undefined) return this.operand();
-    const first = this.chain(level + 1);
+    let first = this.chain(level + 1);
     const links: [BinaryOperator, Expression][] = [];
     for (;;) {
       const operator = Object.entries(operators).find(([symbol]) => this.accept(symbol))?.[1];
       if (operator === undefined) break;
-      links.push([operator, this.chain(level + 1)]);
+      const operand = this.chain(level + 1);
+      if (links.length === 0 && this.strings.has(operand)) first = this.asString(first);
+      links.push([operator, this.strings.has(first) ? this.asString(operand) : operand]);
     }
     if (links.length === 0) return first;
     return (values) => {
@@ -117,7 +124,15 @@ class ExpressionParser {
     }
     if (this.accept('@')) return this.column();
     const constant = this.constant();
-    return constant === undefined ? this.call() : () => constant;
+    if (constant === undefined) return this.call();
+    const read: Expression = () => constant;
+    if (asNumber(constant) === undefined) this.strings.add(read);
+    return read;
+  }
+
+  private asString(operand: Expression): Expression {
+    const name = this.names.get(operand);
+    return name === undefined ? operand : (this.context.storedText?.(name) ?? operand);
   }
 
   private column(): Expression {
@@ -125,7 +140,9 @@ class ExpressionParser {
     const name = this.take(NAME);
     if (name === '') return () => undefined;
     const column = explained('', () => this.context.columnOf(name), where);
-    return (values) => values[column];
+    const read: Expression = (values) => values[column];
+    this.names.set(read, name);
+    return read;
   }
 
   private constant(): RowValue {
@@ -157,14 +174,15 @@ class ExpressionParser {
   private call(): Expression {
     const name = this.take(NAME);
     if (name === '' || !this.accept('(')) throw INVALID;
+    const called = this.context.functions.get(name);
     const operands: Expression[] = [];
     while (!this.accept(')')) {
       if (operands.length > 0 && !this.accept(',')) {
         throw failure(`Expected , or ) near position ${this.at}`);
       }
-      operands.push(this.chain(0));
+      const operand = this.chain(0);
+      operands.push(called?.takesStrings ? this.asString(operand) : operand);
     }
-    const called = this.context.functions.get(name);
     if (called === undefined) throw failure(`Function ${name} is unknown`);
     const { growth = 1, maxArguments: max, minArguments: min, run } = called;
     const expects = `Function ${name} expects`;

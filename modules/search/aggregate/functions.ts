@@ -52,6 +52,8 @@ export interface ExpressionFunction {
   readonly growth?: number;
   /** A column whose value it gets before its arguments. */
   readonly reads?: string;
+  /** Whether it gets fields in the form of `ExpressionContext.storedText`. */
+  readonly takesStrings?: boolean;
   run(values: readonly RowValue[]): RowValue;
 }
 

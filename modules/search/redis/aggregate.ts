@@ -1,7 +1,7 @@
 /** FT.AGGREGATE in the syntax of Redis. */
 
 import type { Random } from '../../../datatypes/random.js';
-import { TextSet } from '../../../protocol/bytes/text-map.js';
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Expression } from '../aggregate/expression.js';
 import {
   AggregateParser,
@@ -48,6 +48,8 @@ export class RedisAggregateParser extends AggregateParser {
   private grouped: TextSet<string> | null = null;
   /** Whether the last SORTBY has MAX. */
   private hasMax = false;
+  /** The hidden columns of `storedText`. They follow all others, because shards of earlier releases do not send them. */
+  private readonly texts = new TextMap<string, { offset: number; column: RowColumn }>();
 
   constructor(scope: QueryScope, given: readonly string[]) {
     const options = new RedisQueryOptions(scope.index, scope.settings);
@@ -81,6 +83,7 @@ export class RedisAggregateParser extends AggregateParser {
           isShown: one.isShown && one.source !== 'words',
           showsNil: applied.has(i),
         })),
+        ...Array.from(this.texts.values(), ({ column }) => column),
         ...this.jsonColumns(plan, applied, valueForm),
       ],
       valueForm: 'firstValue',
@@ -157,6 +160,19 @@ export class RedisAggregateParser extends AggregateParser {
       throw failure(`Property \`${name}\` not loaded nor in schema`);
     }
     return known?.position ?? this.add(name, source);
+  }
+
+  /** `LOAD *` loads the numbers of a hash as the strings that are stored. */
+  storedText(name: string): Expression | undefined {
+    const { columns, schema, texts } = this;
+    if (!this.loadsAll || schema.keyType !== 'HASH' || this.named.has(name)) return undefined;
+    const field = this.sourceOf(name);
+    if (typeof field !== 'object' || field.type !== 'NUMERIC') return undefined;
+    const offset = texts.get(name)?.offset ?? texts.size;
+    const source = { type: 'STORED', identifier: field.identifier } as const;
+    texts.set(name, { offset, column: { name, source, isShown: false } });
+    const position = this.columnOf(name);
+    return (values) => values[columns.size + offset] ?? values[position];
   }
 
   protected override define(name: string): number {

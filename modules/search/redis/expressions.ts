@@ -18,10 +18,10 @@ import { failure, lowerAscii } from '../syntax/arguments.js';
 import { formatNumber } from '../syntax/numbers.js';
 import { charactersOf, lowerCase, skipCharacters, upperCase } from '../text/characters.js';
 
-const VALKEY: Readonly<Record<string, BinaryOperator>> = Object.assign(
-  { '%': arithmetic((a, b) => a % b) },
-  ...OPERATORS,
-);
+const BY_SYMBOL: Readonly<Record<string, BinaryOperator>> = Object.assign({}, ...OPERATORS, {
+  '/': arithmetic((a, b) => a / b),
+  '%': arithmetic((a, b) => a % b),
+});
 
 /** JSON values reach expressions as text. */
 const FALSE_TEXTS: readonly string[] = ['', 'false', 'null'];
@@ -31,31 +31,27 @@ export function isTrueInRedis(value: RowValue): boolean {
   return !FALSE_TEXTS.includes(value) && asNumber(value) !== 0;
 }
 
-function numberOf(value: RowValue): number | undefined {
-  return value === '' ? 0 : asNumber(value);
-}
-
 /** Converts a string to a number, and leaves other values as they are. @throws {Refusal} */
 function operandOf(value: RowValue): RowValue {
   if (typeof value !== 'string') return value;
-  const number = numberOf(value);
+  const number = asNumber(value);
   if (number === undefined) throw failure('Could not convert a string to a number');
   return number;
 }
 
 function calculation(symbol: string): BinaryOperator {
-  const calculate = VALKEY[symbol] as BinaryOperator;
+  const calculate = BY_SYMBOL[symbol] as BinaryOperator;
   return (a, b) => calculate(operandOf(a), operandOf(b));
 }
 
 /** Nil equals nothing, and is neither above nor below anything. A number can only be ordered against a number. */
 function comparison(symbol: string): BinaryOperator {
-  const holds = VALKEY[symbol] as BinaryOperator;
-  const convert = /[<>]/.test(symbol) ? operandOf : (value: RowValue) => numberOf(value) ?? value;
+  const holds = BY_SYMBOL[symbol] as BinaryOperator;
+  const isOrdering = /[<>]/.test(symbol);
   return (a, b) => {
     if (a === undefined || b === undefined) return Number(symbol === '!=');
-    return typeof a === 'number' || typeof b === 'number'
-      ? holds(convert(a), convert(b))
+    return isOrdering && (typeof a === 'number' || typeof b === 'number')
+      ? holds(operandOf(a), operandOf(b))
       : holds(a, b);
   };
 }
@@ -125,6 +121,7 @@ function shared(name: string): ExpressionFunction {
 function needingStrings(base: ExpressionFunction, ...positions: number[]): ExpressionFunction {
   return {
     ...base,
+    takesStrings: true,
     run(values) {
       if (positions.some((i) => typeof values[i] === 'number'))
         throw failure('Invalid type for a function argument: expected a string, got a number');
@@ -136,14 +133,14 @@ function needingStrings(base: ExpressionFunction, ...positions: number[]): Expre
 /** NaN for a string that is not a number. */
 function mathematical({ run }: ExpressionFunction): ExpressionFunction {
   return taking(1, 1, ([value]) =>
-    run([typeof value === 'string' ? (numberOf(value) ?? NaN) : value]),
+    run([typeof value === 'string' ? (asNumber(value) ?? NaN) : value]),
   );
 }
 
 /** Nil for a time before 1970. */
 function calendrical({ run }: ExpressionFunction): ExpressionFunction {
   return taking(1, 1, ([value]) => {
-    const seconds = numberOf(value) ?? NaN;
+    const seconds = asNumber(value) ?? NaN;
     return seconds >= 0 ? run([seconds]) : undefined;
   });
 }
@@ -152,12 +149,13 @@ function calendrical({ run }: ExpressionFunction): ExpressionFunction {
 function changingCase(change: (text: string) => string): ExpressionFunction {
   return {
     ...taking(1, 1, ([value]) => (typeof value === 'string' ? change(value) : undefined)),
+    takesStrings: true,
     growth: 4,
   };
 }
 
-function timeText([seconds, ...format]: readonly RowValue[]): RowValue {
-  return shared('timefmt').run([numberOf(seconds), ...format]) || undefined;
+function timeText(values: readonly RowValue[]): RowValue {
+  return shared('timefmt').run(values) || undefined;
 }
 
 /** Without a day in the format, the result is the day before the first of the month. */
@@ -200,17 +198,20 @@ const BY_NAME: ReadonlyMap<string, ExpressionFunction> = new Map([
     'month',
     calendrical(ofDate((date) => new Date(date.setUTCDate(1)).setUTCHours(0, 0, 0) / 1000)),
   ],
-  ['timefmt', needingStrings({ ...shared('timefmt'), run: timeText }, 1)],
+  [
+    'timefmt',
+    { ...needingStrings({ ...shared('timefmt'), run: timeText }, 1), takesStrings: false },
+  ],
   ['parsetime', needingStrings({ ...ofText(2, 2, parsedTime), growth: 64 }, 0, 1)],
   ['geodistance', taking(2, 4, geoDistance)],
-  ['format', { ...taking(1, 50, formatted), growth: 32 }],
+  ['format', { ...taking(1, 50, formatted), takesStrings: true, growth: 32 }],
   ['upper', changingCase(upperCase)],
   ['lower', changingCase(lowerCase)],
   ['substr', needingStrings(shared('substr'), 0)],
-  ['split', { ...ofText(1, 3, split), growth: 32 }],
+  ['split', { ...ofText(1, 3, split), takesStrings: true, growth: 32 }],
   ['matched_terms', { ...taking(0, 1, matchedTerms), reads: MATCHED_WORDS, growth: 16 }],
   ['to_number', taking(1, 1, ([value]) => asNumber(value))],
-  ['to_str', taking(1, 1, ([value]) => textOf(value))],
+  ['to_str', { ...taking(1, 1, ([value]) => textOf(value)), takesStrings: true }],
   [
     'case',
     taking(3, 3, ([condition, then, otherwise]) => (isTrueInRedis(condition) ? then : otherwise)),
