@@ -240,6 +240,29 @@ t.test('after LOAD *, a number in a hash is also the string that is stored', asy
   }
 });
 
+t.test('groups without a key, or without numbers', async (t) => {
+  const { run } = await start(t, [
+    'FT.CREATE i SCHEMA g TAG v TAG',
+    'HSET a v pear',
+    'HSET b g x v 9',
+    'HSET c g x v 10',
+    'HSET d g x v fig',
+  ]);
+  for (const [reducer, ...results] of [
+    ['MIN 1 @v', '9', 'inf'],
+    ['MAX 1 @v', '10', '-inf'],
+    ['SUM 1 @v', '19', 'nan'],
+    ['AVG 1 @v', '9.5', 'nan'],
+    ['FIRST_VALUE 1 @g', 'x', null],
+  ]) {
+    t.strictSame(
+      await run(`FT.AGGREGATE i * GROUPBY 1 @g REDUCE ${reducer} AS r SORTBY 1 @g`),
+      [2, ['g', 'x', 'r', results[0]], ['g', null, 'r', results[1]]],
+      reducer,
+    );
+  }
+});
+
 t.test('SORTBY keeps 10 rows, unless the request asks for another number', async (t) => {
   const { run } = await start(t, ['FT.CREATE i SCHEMA n NUMERIC']);
   for (let n = 0; n < 14; n++) await run(`HSET ${n} n ${n}`);
@@ -460,6 +483,7 @@ t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
     'parsetime("1970-01-02T00:00:00Z", "%FT%TZ")': '86400',
     'parsetime("1970-02", "%Y-%m")': '2592000',
     'substr("pear", -5, 2)': '',
+    '2 ^ 3 ^ 2 * 2': '1024',
     '7 / 0': 'inf',
     '-7 / 0': '-inf',
     '0 / 0': 'nan',
@@ -483,6 +507,7 @@ t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
   for (const [expression, error] of Object.entries({
     '"" + 2': /Could not convert/,
     '"" < 2': /Could not convert/,
+    [`${'1^'.repeat(999)}1`]: /too complex/,
     '@kind * 2': /Could not convert/,
     '@kind < 2': /Could not convert/,
     'strlen(@price)': /expected a string/,

@@ -87,12 +87,13 @@ class ExpressionParser {
   private chain(level: number): Expression {
     const operators = this.context.operators[level];
     if (operators === undefined) return this.operand();
+    const isFromRight = Object.keys(operators).join() === '^';
     let first = this.chain(level + 1);
     const links: [BinaryOperator, Expression][] = [];
     for (;;) {
       const operator = Object.entries(operators).find(([symbol]) => this.accept(symbol))?.[1];
       if (operator === undefined) break;
-      const operand = this.chain(level + 1);
+      const operand = isFromRight ? this.nested(() => this.chain(level)) : this.chain(level + 1);
       if (links.length === 0 && this.strings.has(operand)) first = this.asString(first);
       links.push([operator, this.strings.has(first) ? this.asString(operand) : operand]);
     }
@@ -105,8 +106,12 @@ class ExpressionParser {
   }
 
   private operand(): Expression {
+    return this.nested(() => this.primary());
+  }
+
+  private nested(parse: () => Expression): Expression {
     if (++this.depth > MAX_DEPTH) throw TOO_COMPLEX;
-    const operand = this.primary();
+    const operand = parse();
     this.depth--;
     return operand;
   }

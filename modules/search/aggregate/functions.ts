@@ -21,7 +21,7 @@ function comparison(holds: (order: number) => boolean): BinaryOperator {
   return (a, b) => Number(holds(compare(a, b)));
 }
 
-/** By precedence, the weakest first. All associate to the left. A longer symbol stands before its beginning. */
+/** By precedence, the weakest first. They associate to the left, except `^` on a level of its own. A longer symbol stands before its beginning. */
 export type OperatorTable = readonly Readonly<Record<string, BinaryOperator>>[];
 
 export const OPERATORS: OperatorTable = [

@@ -26,7 +26,14 @@ import { parseNumber } from '../syntax/numbers.js';
 import { isTrueInRedis, MATCHED_WORDS, REDIS_FUNCTIONS, REDIS_OPERATORS } from './expressions.js';
 import { leftOut } from './left-out.js';
 import { RedisQueryOptions } from './query.js';
-import { FirstValue, Quantile, RandomSample, ValueList } from './reducers.js';
+import {
+  EMPTY_RESULTS,
+  FirstValue,
+  NumbersOnly,
+  Quantile,
+  RandomSample,
+  ValueList,
+} from './reducers.js';
 
 const SCORE_NAME = '__score';
 const DEFAULT_CURSOR = { count: 1000, maxIdleMs: 300_000 };
@@ -81,7 +88,7 @@ export class RedisAggregateParser extends AggregateParser {
         ...plan.columns.map((one, i) => ({
           ...one,
           isShown: one.isShown && one.source !== 'words',
-          showsNil: applied.has(i),
+          showsNil: this.grouped?.has(one.name) ?? applied.has(i),
         })),
         ...Array.from(this.texts.values(), ({ column }) => column),
         ...this.jsonColumns(plan, applied, valueForm),
@@ -226,8 +233,10 @@ export class RedisAggregateParser extends AggregateParser {
 
   private reduction(name: string, words: ArgumentReader): Omit<Reduction, 'column'> {
     const argument = name === 'COUNT' ? undefined : this.property(words);
-    const start = REDUCERS.get(name)?.start ?? this.reducer(name, words);
+    const base = REDUCERS.get(name)?.start ?? this.reducer(name, words);
     if (words.remaining > 0) throw unexpected(words.next());
+    const emptyResult = EMPTY_RESULTS.get(name);
+    const start = emptyResult === undefined ? base : () => new NumbersOnly(base(), emptyResult);
     return { reducer: { start }, argument };
   }
 
