@@ -6,6 +6,7 @@ import type { AggregatePlan } from './aggregate/parser.js';
 import type { AggregateRow } from './aggregate/stages.js';
 import type { RowValue } from './aggregate/values.js';
 import type { Aggregation } from './aggregation.js';
+import { packItems, ROW_PACKING, unpackItems } from './cluster/split-query.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import { bytesOfMatches } from './query/matches.js';
@@ -16,8 +17,8 @@ import { failure } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
 
 const BYTES_PER_VALUE = 48;
-/** Cursors may hold this share of `maxmemory` even if none is free, which is the normal state of a cache. */
-const RESERVED_SHARE = 0.1;
+/** Rows beyond a page and this many bytes are packed, because objects take several times the memory of their text. */
+const MAX_UNPACKED_BYTES = 64 * 1024;
 const TOO_LARGE = failure(
   "OOM the rows of this cursor do not fit in 'maxmemory'. Use LIMIT, or close other cursors",
 );
@@ -29,6 +30,9 @@ interface Cursor {
   /** Null after the last row has been produced. */
   steps: Steps<void> | null;
   readonly rows: Denque<AggregateRow>;
+  /** The rows that follow those. */
+  readonly packed: Denque<string>;
+  /** Of both queues. */
   rowBytes: number;
   /** What it is counted with while it is idle. */
   bytes: number;
@@ -48,23 +52,43 @@ function bytesOf(value: RowValue): number {
   return BYTES_PER_VALUE + (typeof value === 'string' ? value.length : 0);
 }
 
+/** Returns the memory of the row. */
+function enqueue(cursor: Cursor, row: AggregateRow): number {
+  const bytes = bytesOf([row.values, row.fields]);
+  cursor.rows.push(row);
+  cursor.rowBytes += bytes;
+  return bytes;
+}
+
 /** Resumes the aggregation until it has produced a page. */
 function* nextRows(cursor: Cursor): Steps<AggregateRow[]> {
-  const { aggregation, count, index, rows } = cursor;
+  const { aggregation, count, index, packed, rows } = cursor;
   const { results } = aggregation.pipeline;
   const budget = new WorkBudget();
   // Documents may have expired since the last page.
   if (aggregation.gather === null) yield* index.catchUp();
+  while (rows.length < count && packed.length > 0) {
+    const text = packed.shift() as string;
+    cursor.rowBytes -= text.length;
+    index.keyspace.heap.reserve(text.length);
+    for (const row of yield* unpackItems(ROW_PACKING, [text])) enqueue(cursor, row as AggregateRow);
+  }
   while (cursor.steps !== null && rows.length + results.length < count) {
     const step = cursor.steps.next();
     if (step.done) cursor.steps = null;
     else yield step.value;
   }
-  for (const row of results.splice(0)) {
-    rows.push(row);
-    cursor.rowBytes += bytesOf([row.values, row.fields]);
+  let taken = 0;
+  for (let spareBytes = 0; taken < results.length && spareBytes < MAX_UNPACKED_BYTES; ) {
+    const bytes = enqueue(cursor, results[taken++] as AggregateRow);
+    if (rows.length > count) spareBytes += bytes;
     if (budget.shouldYield(Cost.lookup)) yield;
   }
+  for (const text of yield* packItems(ROW_PACKING, results.splice(taken), index.keyspace.heap)) {
+    packed.push(text);
+    cursor.rowBytes += text.length;
+  }
+  results.length = 0;
   const page: AggregateRow[] = [];
   while (page.length < count && rows.length > 0) {
     const row = rows.shift() as AggregateRow;
@@ -103,6 +127,7 @@ export class Cursors {
       aggregation,
       steps,
       rows: new Denque(),
+      packed: new Denque(),
       rowBytes: 0,
       bytes: 0,
       expiresAtMs: 0,
@@ -120,11 +145,12 @@ export class Cursors {
   /** As in Redis, a cursor ends with the first reply that is not full. */
   *read(target: ReplyTarget, cursor: Cursor): Steps<Page> {
     this.release(cursor);
+    const isRunning = cursor.steps !== null;
     try {
       const rows = yield* cursor.index.whileOpen(nextRows(cursor));
       const writeRows = yield* redisRowsReply(target, cursor.aggregation.plan, rows);
       const goesOn = rows.length === cursor.count;
-      if (goesOn) this.keep(cursor);
+      if (goesOn) this.keep(cursor, isRunning);
       const answer: PendingReply = (reply) => {
         reply.array(2);
         writeRows(reply);
@@ -137,21 +163,19 @@ export class Cursors {
     }
   }
 
-  /** @throws {Refusal} When there is no room for it. */
-  private keep(cursor: Cursor): void {
+  /** @throws {Refusal} When there is no room for it. Rows that it has only unpacked are never rejected. */
+  private keep(cursor: Cursor, mayHaveNewRows: boolean): void {
     const isNew = cursor.expiresAtMs === 0;
     if (isNew && this.countOf(cursor.index) >= MAX_CURSORS)
       throw failure('Too many cursors allocated for index');
-    const { arena, clock, heap, settings } = this.keyspace;
+    const { clock, heap, settings } = this.keyspace;
     const { gather, plan } = cursor.aggregation;
     const holdsMatches = cursor.steps !== null && gather === null;
     const before = cursor.bytes;
     cursor.bytes = cursor.rowBytes + (holdsMatches ? bytesOfMatches(cursor.index, plan.query) : 0);
-    const maxBytes = settings.maxmemory || Infinity;
-    const freeBytes = maxBytes - arena.usedBytes - arena.outsideBytes - arena.bufferBytes;
-    if (cursor.bytes > before) {
-      if (cursor.bytes > Math.max(freeBytes, RESERVED_SHARE * maxBytes - this.bytes))
-        throw TOO_LARGE;
+    if (mayHaveNewRows && cursor.bytes > before) {
+      // The data is not counted, because a full cache has no free memory.
+      if (this.bytes + cursor.bytes > (settings.maxmemory || Infinity)) throw TOO_LARGE;
       heap.retain(cursor.bytes);
     }
     cursor.expiresAtMs = clock.now() + cursor.maxIdleMs;

@@ -90,14 +90,35 @@ t.test(
     const open = (stages) => run(`FT.AGGREGATE i * LOAD * ${stages} WITHCURSOR COUNT 10`);
     const used = Number(/used_memory:(\d+)/.exec(await run('INFO memory'))[1]);
     await run(`CONFIG SET maxmemory-policy allkeys-lru maxmemory ${used + 20_000}`);
-    const large = `APPLY '"${'x'.repeat(500)}"' AS x SORTBY 1 @n`;
+    const large = `APPLY '"${'x'.repeat(Math.ceil((1.2 * used) / COUNT))}"' AS x SORTBY 1 @n`;
     await t.rejects(open(large), /^OOM the rows of this cursor/);
     t.equal((await readAll(run, await open('SORTBY 1 @n MAX 200'))).length, 200);
     t.equal(await run('DBSIZE'), COUNT);
-    await run(`CONFIG SET maxmemory ${used + 3_000_000}`);
-    t.not((await open(large))[1], 0, 'it may use the free memory');
+    await run(`CONFIG SET maxmemory ${2 * used}`);
+    t.not((await open(large))[1], 0);
+    await t.rejects(open(large), /^OOM the rows of this cursor/, 'the limit is for all cursors');
   },
 );
+
+for (const policy of ['noeviction', 'allkeys-lru']) {
+  t.test(`a sorted cursor exports a server that is nearly full: ${policy}`, async (t) => {
+    const { arena, call, run } = await start(t);
+    for (const n of ALL) await call('HSET', n, ...'abcdefghijklmopqrstu', 'é', '"\0');
+    const line =
+      'FT.AGGREGATE i * LOAD * APPLY @n/0 AS x APPLY split(@a) AS y APPLY upper(1) AS z SORTBY 2 @n DESC MAX 0';
+    const [, ...expected] = await run(line);
+    const used = Number(/used_memory:(\d+)/.exec(await run('INFO memory'))[1]);
+    await run(`CONFIG SET maxmemory-policy ${policy} maxmemory ${used + 100_000}`);
+    let [[, ...rows], id] = await run(`${line} WITHCURSOR COUNT 7`);
+    t.equal(await run('SET other 1'), 'OK');
+    for (let count = 1, page = []; id !== 0; count += 20) {
+      [page, id] = await run(`FT.CURSOR READ i ${id} COUNT ${count}`);
+      rows.push(...page.slice(1));
+    }
+    assert.deepEqual(rows, expected);
+    t.strictSame([await run('DBSIZE'), arena.transientBytes], [COUNT + 1, 0]);
+  });
+}
 
 t.test('a reply that waits for its client evicts nothing', async (t) => {
   const config = { maxmemory: '30mb', 'maxmemory-policy': 'allkeys-lru' };

@@ -33,15 +33,18 @@ export interface ShardResult<Item> {
 
 export type SplitKind = 'TAGVALS' | `${'SEARCH' | 'AGGREGATE'}${'' | '_STATISTICS'}`;
 
+/** Converts items to and from what JSON can hold. */
+interface Packing<Item> {
+  pack(item: Item): unknown;
+  unpack(packed: unknown): Item;
+}
+
 /** A parsed query, as a cluster runs it. */
-export interface SplitQuery<Item, Result> {
+export interface SplitQuery<Item, Result> extends Packing<Item> {
   readonly kind: SplitKind;
   readonly query: Pick<Query, 'timeoutMs' | 'allowsSomeShards'>;
 
   run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
-  /** To and from what JSON can hold. */
-  pack(item: Item): unknown;
-  unpack(packed: unknown): Item;
   merge(parts: readonly ShardResult<Item>[]): CpuSteps<Result>;
 }
 
@@ -134,6 +137,11 @@ function unpackAggregateItem(packed: PackedRow | PackedGroup): AggregateItem {
   };
 }
 
+export const ROW_PACKING: Packing<AggregateItem> = {
+  pack: packAggregateItem,
+  unpack: unpackAggregateItem,
+};
+
 /** What the node that merges FT.AGGREGATE takes instead of all rows. Nodes of earlier releases take less. */
 export interface AcceptedItems {
   readonly acceptsGroups?: boolean;
@@ -168,8 +176,7 @@ export function splitAggregate(
       yield* loadRows(scope, plan, pipeline);
       return { total: pipeline.matchCount, items: yield* groups?.partials() ?? pipeline.end() };
     },
-    pack: packAggregateItem,
-    unpack: unpackAggregateItem,
+    ...ROW_PACKING,
     *merge(parts) {
       into.matchCount += Math.min(totalOf(parts), query.knn?.k ?? Infinity);
       if (query.knn !== null)
@@ -309,7 +316,7 @@ function lengthOf(packed: unknown): number {
 }
 
 export function* packItems<Item>(
-  split: SplitQuery<Item, unknown>,
+  packing: Packing<Item>,
   items: readonly Item[],
   heap: HeapGuard,
 ): CpuSteps<string[]> {
@@ -317,7 +324,7 @@ export function* packItems<Item>(
   for (let i = 0; i < items.length; yield) {
     let text = '';
     for (; i < items.length && text.length < MESSAGE_LENGTH; i++) {
-      const packed = split.pack(items[i] as Item);
+      const packed = packing.pack(items[i] as Item);
       heap.reserve(HEAP_PER_BYTE * lengthOf(packed));
       text += `,${JSON.stringify(packed)}`;
     }
@@ -327,12 +334,12 @@ export function* packItems<Item>(
 }
 
 export function* unpackItems<Item>(
-  split: SplitQuery<Item, unknown>,
+  packing: Packing<Item>,
   messages: readonly string[],
 ): CpuSteps<Item[]> {
   const items: Item[] = [];
   for (const message of messages) {
-    for (const packed of JSON.parse(message) as unknown[]) items.push(split.unpack(packed));
+    for (const packed of JSON.parse(message) as unknown[]) items.push(packing.unpack(packed));
     yield;
   }
   return items;
