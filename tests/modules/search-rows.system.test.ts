@@ -5,8 +5,6 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import t from 'tap';
 import { splitAggregate } from '../../modules/search/cluster/split-query.js';
-import { QueryEvaluator } from '../../modules/search/query/evaluation.js';
-import { Documents } from '../../modules/search/store/documents.js';
 import { finish } from '../../modules/search/store/work-budget.js';
 import { startCluster } from '../helpers/library.js';
 import { startWithIndex, startWithSearch, wordsOf } from '../helpers/search.js';
@@ -141,7 +139,8 @@ async function startShards(t, count) {
   const run = (line) => cluster.nodes[0].call(...wordsOf(line));
   await run('FT.CREATE i SCHEMA n NUMERIC t TEXT gone TAG INDEXMISSING');
   for (let n = 0; n < count; n++) await cluster.call('HSET', n, 'n', n, 't', `red fox w${n % 3}x`);
-  return { cluster, run };
+  const { state } = cluster.nodes[0].engine.modules.loaded.find((one) => one.state?.registry);
+  return { cluster, index: state.registry.all[0], run };
 }
 
 t.test('a cluster gives the rows of a model for any stages', async (t) => {
@@ -183,23 +182,27 @@ const transientBytesOf = ({ nodes }) =>
   nodes.map((node) => node.engine.context.arena.transientBytes);
 
 t.test('each shard evaluates the query of a cursor once', async (t) => {
-  const { cluster, run } = await startShards(t, 2 * COUNT);
-  const evaluations = t.capture(QueryEvaluator.prototype, 'run', QueryEvaluator.prototype.run);
-  const keys = t.capture(Documents.prototype, 'keyBytes', Documents.prototype.keyBytes);
+  const { cluster, index, run } = await startShards(t, 2 * COUNT);
+  const { documents, textIndex } = index;
+  const scans = t.capture(documents, 'all', documents.all);
+  const postings = t.capture(textIndex.terms, 'collect', textIndex.terms.collect);
+  const evaluations = () => [...scans(), ...postings()];
+  const keys = t.capture(documents, 'keyBytes', documents.keyBytes);
   for (const query of ['ismissing(@gone)', '*1x*', '%fax%', `'"red fox"' ADDSCORES`, '-@n<4000']) {
     const line = `FT.AGGREGATE i ${query} LOAD 1 @n DIALECT 2`;
     const expected = numbersIn(await run(line));
     const [once, keysAtOnce] = [evaluations().length, keys().length];
     const numbers = await readAll(run, await run(`${line} WITHCURSOR COUNT 100`));
     t.equal(`${numbers.sort()}`, `${expected.sort()}`, query);
+    t.ok(once > 0);
     t.equal(evaluations().length, once);
-    t.ok(keys().length <= keysAtOnce + 2 * numbers.length);
+    t.ok(keys().length <= keysAtOnce + 1.5 * numbers.length);
     t.strictSame(transientBytesOf(cluster), [0, 0]);
   }
 });
 
 t.test('the matches that a shard keeps follow its keys, and are freed when idle', async (t) => {
-  const { cluster, run } = await startShards(t, COUNT);
+  const { cluster, index, run } = await startShards(t, COUNT);
   const random = seeded(t);
   for (const query of ['w1x', 'w1x ADDSCORES']) {
     const line = `FT.AGGREGATE i ${query} LOAD 1 @n`;
@@ -216,8 +219,7 @@ t.test('the matches that a shard keeps follow its keys, and are freed when idle'
     t.equal(`${[...head, ...rest].sort()}`, `${(await run(line)).slice(1).sort()}`, query);
   }
   const first = await run('FT.AGGREGATE i * LOAD 1 @n WITHCURSOR COUNT 100');
-  const { watchers } = cluster.nodes[0].engine.modules.loaded.find((one) => one.state?.registry)
-    .state.registry.all[0];
+  const { watchers } = index;
   t.equal(watchers.size, 1);
   await cluster.clock.advance(31_000);
   t.equal(watchers.size, 0);
