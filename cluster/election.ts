@@ -97,12 +97,14 @@ function isMidSync({ host, manualFailover }: ClusterState, primary: ClusterNode)
   return host.isLoading() || host.replicationOffset() < agreedOffset;
 }
 
-/** Whether the replication link was up recently enough for `cluster-replica-validity-factor`. */
-function hasFreshData({ host, manualFailover, settings }: ClusterState): boolean {
+/** Whether this node had its primary's data recently enough for `cluster-replica-validity-factor`. */
+function hasFreshData(state: ClusterState): boolean {
+  const { handedOverAtMs, host, manualFailover, nowMs, settings } = state;
   if (manualFailover?.canStart) return true;
   const { nodeTimeoutMs, replicaValidityFactor, replicationPingPeriodMs } = settings;
   const limitMs = nodeTimeoutMs * (replicaValidityFactor + 1) + replicationPingPeriodMs;
-  return replicaValidityFactor === 0 || host.primarySilentMs() <= limitMs;
+  const ageMs = Math.min(host.primarySilentMs(), nowMs - handedOverAtMs);
+  return replicaValidityFactor === 0 || ageMs <= limitMs;
 }
 
 /** The unit of all delays. */

@@ -32,6 +32,7 @@ export function becomeReplica(
 ): void {
   const { host, nodes, myself, slots } = state;
   const needsFullSync = !isInSameShard(myself, primary);
+  if (state.manualFailover?.replica === primary) state.handedOverAtMs = state.nowMs;
   stopFailovers(state);
   myself.setFlag(NodeFlag.primary | NodeFlag.migrateTo, false);
   myself.setFlag(NodeFlag.replica, true);

@@ -129,6 +129,8 @@ export class ClusterState {
   manualFailover: ManualFailover | null = null;
   /** Until when a replica of this primary may win the election that it has started. @internal */
   challengedUntilMs = 0;
+  /** When this node gave up its role in a manual failover, and so had all of its successor's data. @internal */
+  handedOverAtMs = Number.NEGATIVE_INFINITY;
   /** Why this replica cannot fail over yet, and when that was last logged. */
   cantFailover = { reason: '', loggedAtMs: 0 };
   /** Grows whenever requests may have to go elsewhere: an owner, an open slot, a failed node, the state. */
