@@ -27,7 +27,7 @@ const configFor = (seed: number) => ({
 const CALLERS = 3;
 /** Linux keeps its files in memory, where `fsync` takes no time. */
 const MEMORY_FOLDER = '/dev/shm';
-const FOLDER = existsSync(MEMORY_FOLDER) ? MEMORY_FOLDER : tmpdir();
+export const FOLDER = existsSync(MEMORY_FOLDER) ? MEMORY_FOLDER : tmpdir();
 /** The database of marks. Requests select lower ones. */
 const MARKS_DATABASE = 15;
 

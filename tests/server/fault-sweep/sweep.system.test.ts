@@ -1,0 +1,47 @@
+/** One fault at each moment of each operation. `SWEEP=text` selects the runs whose names contain the text. */
+import { readFileSync } from 'node:fs';
+import t from 'tap';
+import { IS_FULL_RUN } from '../../helpers/long-run.js';
+import { runInThreads } from '../../helpers/threads.js';
+import { exceptionFor } from './exceptions.js';
+import { RUNS, type Run } from './runs.js';
+import type { Outcome } from './trial.js';
+
+const { SWEEP } = process.env;
+const ONCE_FAILED = readFileSync('tests/server/fault-sweep/once-failed.txt', 'utf8')
+  .trim()
+  .split(/\r?\n/);
+const SHOWN_FINDINGS = 5;
+/** A prime, so that successive moments get different faults and cuts. */
+const STRIDE = 17;
+
+/** One run for each moment, and those that have found a bug. */
+function sample(): Run[] {
+  const momentOf = ({ moment, operation }: Run) => `${operation} ${moment}`;
+  const picked = [...new Set(RUNS.map(momentOf))].map((moment, i) => {
+    const runs = RUNS.filter((run) => momentOf(run) === moment);
+    return runs[(i * STRIDE) % runs.length];
+  });
+  return RUNS.filter((run) => picked.includes(run) || ONCE_FAILED.includes(run.name));
+}
+
+const runs =
+  SWEEP || IS_FULL_RUN ? RUNS.filter(({ name }) => name.includes(SWEEP ?? '')) : sample();
+
+t.test('the runs that once failed still exist', async (t) => {
+  t.strictSame(
+    ONCE_FAILED.filter((one) => !RUNS.some(({ name }) => name === one)),
+    [],
+  );
+});
+
+t.test(`${runs.length} of ${RUNS.length} runs`, async (t) => {
+  t.not(runs.length, 0);
+  const judge = (outcome: Outcome) => {
+    const { findings, log, run } = outcome;
+    if (runs.length === 1) for (const line of log) t.comment(line);
+    const wrong = findings.filter((finding) => exceptionFor(outcome, finding) === undefined);
+    t.strictSame(wrong.slice(0, SHOWN_FINDINGS), [], `SWEEP='${run.name}'`);
+  };
+  await runInThreads(new URL('./worker.js', import.meta.url), (i) => runs[i], runs.length, judge);
+});
