@@ -11,7 +11,7 @@ import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault } from '../helpers/known-faults.js';
-import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
 import { comparisonOf, helpSyntax } from '../helpers/reply-comparison.js';
@@ -146,8 +146,8 @@ function isSameReply(ours: string, real: string, words: Words): boolean {
 t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, (t) =>
   compareUsers(t, SEED),
 );
-t.test('a seed that dumps an unordered set', FULL_RUN_ONLY, (t) => compareUsers(t, 20_002));
-t.test('a seed with a hexadecimal score', FULL_RUN_ONLY, (t) => compareUsers(t, 2_020_202));
+t.test('a seed that dumps an unordered set', LONG_RUN_ONLY, (t) => compareUsers(t, 20_002));
+t.test('a seed with a hexadecimal score', LONG_RUN_ONLY, (t) => compareUsers(t, 2_020_202));
 
 async function compareUsers(t, seed: number): Promise<void> {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);

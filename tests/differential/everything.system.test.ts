@@ -18,7 +18,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -580,7 +580,7 @@ const REGRESSIONS = [
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)
-  t.test(`a seed that ${what}`, FULL_RUN_ONLY, (t) => compare(t, peer, seed));
+  t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed));
 
 async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
   const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);

@@ -13,7 +13,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/known-faults.js';
-import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
@@ -225,10 +225,10 @@ const ask = async (wire: WireConnection, words: Words) =>
 t.test('the append-only file and replicas get the same commands as on Valkey', (t) =>
   compare(t, SEED),
 );
-t.test('a seed whose BITFIELD only lengthens a string', FULL_RUN_ONLY, (t) =>
+t.test('a seed whose BITFIELD only lengthens a string', LONG_RUN_ONLY, (t) =>
   compare(t, 2_040_204),
 );
-t.test('a seed that mutates a timeout', FULL_RUN_ONLY, (t) => compare(t, 2_050_205));
+t.test('a seed that mutates a timeout', LONG_RUN_ONLY, (t) => compare(t, 2_050_205));
 
 async function compare(t, seed: number): Promise<void> {
   const settings = ['--appendonly', 'yes', '--appendfsync', 'no'];

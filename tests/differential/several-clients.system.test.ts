@@ -13,7 +13,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { withoutConsumers } from '../helpers/known-faults.js';
-import { FULL_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import { SEED } from '../helpers/seeded.js';
 import { playSteps, type Step } from '../helpers/several-clients.js';
@@ -205,8 +205,8 @@ const isOdd = (client: number) => client % 2 === 1;
 t.test(`${COUNT} random steps have the same results as on Valkey, SEED=${SEED}`, (t) =>
   compare(t, SEED),
 );
-t.test('a seed that sorts into a string', FULL_RUN_ONLY, (t) => compare(t, 41_767_612));
-t.test('a seed that reads a watched stream', FULL_RUN_ONLY, (t) => compare(t, 20_002));
+t.test('a seed that sorts into a string', LONG_RUN_ONLY, (t) => compare(t, 41_767_612));
+t.test('a seed that reads a watched stream', LONG_RUN_ONLY, (t) => compare(t, 20_002));
 
 async function compare(t, seed: number): Promise<void> {
   const reference = await needReference(t, [
