@@ -4,7 +4,7 @@
 //   test.mjs --system        the system tier: NAME.system.test.ts, each in its own process, and the files that use `slowTest`
 //   test.mjs --long          the system tier and the quick files that use a seed, a run size or `slowTest`
 //   test.mjs --full          the long run with the largest sizes, and with every runner, installer and platform
-//   test.mjs --seeds 1-20    the files that use a seed, as in the long run, once for each seed
+//   test.mjs --seeds 1-20    the files that use a seed, at their large sizes, once for each seed
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
 //   test.mjs --grep PATTERN  only the top-level tests whose names match: `text` or `/text/i`
 //
@@ -47,7 +47,9 @@ function readArguments() {
 const { full: isFull, long, system: isSystemOnly, grep, paths, seeds } = readArguments();
 const isLong = long || isFull || seeds !== null;
 const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
-let treeSeed = isLong && (process.env.TREE_SEED ?? 1);
+let treeSeed = process.env.TREE_SEED || undefined;
+/** As `IS_SEARCH` in tests/helpers/long-run.ts. */
+const isSearch = isFull || seeds !== null || (isLong && treeSeed !== undefined);
 /** The time that one file may take. */
 const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
@@ -181,7 +183,7 @@ function commandToRepeat(file) {
   const variables = ['SEED', 'COUNT', 'SIMULATIONS']
     .filter((name) => name in process.env)
     .map((name) => `${name}=${process.env[name]}`);
-  if (isLong) variables.push(`TREE_SEED=${treeSeed}`);
+  if (treeSeed !== undefined) variables.push(`TREE_SEED=${treeSeed}`);
   const flags = isLong ? [isFull ? '--full' : '--long'] : [];
   return [...variables, 'npm run test:file --', ...flags, file].join(' ');
 }
@@ -202,10 +204,10 @@ async function runAll(files) {
     while (queue.length > 0) await runTogether(queue.shift(), report);
   };
   console.log(`TAP version 14\n1..${files.length}`);
-  if (isLong) console.log(`# TREE_SEED=${treeSeed}`);
+  if (treeSeed !== undefined) console.log(`# TREE_SEED=${treeSeed}`);
   await Promise.all(Array.from({ length: JOBS }, work));
 
-  reportDurations(results, isLong && paths.length === 0 && seeds === null);
+  reportDurations(results, isLong && !isSearch && !grep && paths.length === 0);
   for (const { file } of results.filter(({ fail }) => fail > 0)) console.log(`# failed: ${file}`);
   const [pass, fail, skip] = ['pass', 'fail', 'skip'].map((name) =>
     results.reduce((sum, result) => sum + result[name], 0),

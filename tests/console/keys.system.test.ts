@@ -12,7 +12,7 @@ import {
   WITH_BROWSER,
 } from '../helpers/browser.js';
 import { startWithHttp } from '../helpers/http.js';
-import { runSize } from '../helpers/long-run.js';
+import { longRunSize } from '../helpers/long-run.js';
 import { until, untilReply } from '../helpers/until.js';
 
 /** Fills the inputs of the open dialog, and submits it. */
@@ -50,7 +50,7 @@ const TYPES = [
 
 t.test('keys of each type are created, edited and removed', WITH_BROWSER, async (t) => {
   const { call, page } = await openConsole(t, {}, '#keys');
-  for (const [label, inputs, edited, shown] of TYPES.slice(0, runSize(2, TYPES.length))) {
+  for (const [label, inputs, edited, shown] of TYPES.slice(0, longRunSize(2, TYPES.length))) {
     await press(page, 'New key');
     await page.locator('dialog select').selectOption({ label });
     await submit(page, label, ...inputs);

@@ -15,7 +15,7 @@ import {
   WITH_BROWSER,
 } from '../helpers/browser.js';
 import { startCluster, startServer } from '../helpers/library.js';
-import { runSize } from '../helpers/long-run.js';
+import { longRunSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { stockIndex, stockShop } from '../helpers/shop.js';
 import { untilReply } from '../helpers/until.js';
@@ -26,7 +26,7 @@ const LOOKS = [
 ];
 
 async function looksRight(t, page, name: string) {
-  for (const [colorScheme, width] of LOOKS.slice(0, runSize(1, 2))) {
+  for (const [colorScheme, width] of LOOKS.slice(0, longRunSize(1, 2))) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 720 });
     t.strictSame(await findings(page), [], `${name}, ${colorScheme}, ${width} px`);

@@ -5,7 +5,7 @@
 import t, { type Test } from 'tap';
 import type { Random } from '../../datatypes/random.js';
 import type { ReplyValue } from '../../server/index.js';
-import { IS_LONG_RUN, runSize } from '../helpers/long-run.js';
+import { IS_SEARCH, runSize } from '../helpers/long-run.js';
 import { moverOf } from '../helpers/mover.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
@@ -96,7 +96,7 @@ async function compare(
     for (const other of oneOf(random, WITH_OTHER_ENTRY)) await call(...other);
   }
   // A short run may miss an encoding by chance.
-  if (!IS_LONG_RUN) return;
+  if (!IS_SEARCH) return;
   t.ok(server.engine.context.arena.relocations.moved > 100, 'blocks were moved');
   forms.delete(null);
   t.strictSame([...forms].sort(), expectedForms);

@@ -11,7 +11,7 @@ import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
 import { comparisonOf, helpSyntax } from '../helpers/reply-comparison.js';
@@ -20,7 +20,7 @@ import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
 import { SEED } from '../helpers/seeded.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? runSize(100, 600));
+const COUNT = Number(process.env.COUNT ?? longRunSize(100, 600));
 const DATABASES = 4;
 const MAX_REPORTED = 6;
 const HASH = 'a'.repeat(64);

@@ -18,7 +18,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -48,7 +48,7 @@ import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? runSize(3000, 20_000));
+const COUNT = Number(process.env.COUNT ?? longRunSize(3000, 20_000));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;

@@ -13,7 +13,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
@@ -32,7 +32,7 @@ import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? runSize(1500, 6_000));
+const COUNT = Number(process.env.COUNT ?? longRunSize(1500, 6_000));
 const MAX_REPORTED = Number(process.env.MOST ?? 8);
 /** The largest accepted difference between two times. ms. */
 const NEAR_MS = 5_000;

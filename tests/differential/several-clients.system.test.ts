@@ -13,13 +13,13 @@ import { Random } from '../../datatypes/random.js';
 import { createServer, type ValkeyServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { withoutConsumers } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
 import { SEED } from '../helpers/seeded.js';
 import { playSteps, type Step } from '../helpers/several-clients.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? runSize(1000, 4000));
+const COUNT = Number(process.env.COUNT ?? longRunSize(1000, 4000));
 const CLIENTS = 6;
 const MAX_REPORTED = 6;
 const EVENTS = 'KEAmn';

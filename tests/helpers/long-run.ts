@@ -1,18 +1,22 @@
-/**
- * Tests have three sizes: the usual one, that of the long run (`--long`, which `.ci/run` uses), and that of the full
- * run before a release (`--full`). A full run is also a long run.
- */
+/** The long run (`--long`) is that of `.ci/run`. The full run (`--full`) is also a long run. */
 export const IS_FULL_RUN = Boolean(process.env.FULL_RUN);
 export const IS_LONG_RUN = IS_FULL_RUN || Boolean(process.env.LONG_RUN);
+/** Whether this run searches for old bugs: the full run, or a long run with a chosen seed, as under `--seeds`. */
+export const IS_SEARCH = IS_FULL_RUN || (IS_LONG_RUN && Boolean(process.env.TREE_SEED));
 
-/** Selects a number of seeds, rounds or keys, or a list of variants, for the current run. */
-export function runSize<T>(short: T, long: T, full = long): T {
+/** Selects a number of seeds, rounds or keys. Only a search uses the large ones. */
+export function runSize<T>(usual: T, large: T, full = large): T {
+  return IS_SEARCH ? longRunSize(usual, large, full) : usual;
+}
+
+/** Like `runSize`, but large in every long run: for differential tests and lists of variants, where size adds coverage. */
+export function longRunSize<T>(usual: T, large: T, full = large): T {
   if (IS_FULL_RUN) return full;
-  return IS_LONG_RUN ? long : short;
+  return IS_LONG_RUN ? large : usual;
 }
 
 /** Options of a test that only the long run has time for: `t.test(name, LONG_RUN_ONLY, …)`. */
 export const LONG_RUN_ONLY = { skip: IS_LONG_RUN ? false : 'only in the long run' };
 
-/** Options of a test that runs only before a release, such as a variant for another runner or installer. */
+/** Options of a test that only the full run has, such as a variant for another runner or installer. */
 export const FULL_RUN_ONLY = { skip: IS_FULL_RUN ? false : 'only in the full run' };

@@ -14,11 +14,11 @@ export const SEED = Number(process.env.SEED ?? process.env.TREE_SEED ?? 1);
  * The seeds of a simulation: consecutive ones from `SEED`. The full run adds the fixed seeds from 1 to `full`.
  * `SEED=123` selects that seed alone, and `COUNT` or `SIMULATIONS` sets the number of seeds.
  */
-export function simulationSeeds(short: number, long: number, full: number): number[] {
+export function simulationSeeds(usual: number, large: number, full: number): number[] {
   const range = (first: number, length: number) => Array.from({ length }, (_, i) => first + i);
   const count = process.env.SIMULATIONS ?? process.env.COUNT;
   if (count !== undefined || process.env.SEED !== undefined) return range(SEED, Number(count ?? 1));
-  return [...new Set([...range(SEED, runSize(short, long)), ...range(1, runSize(0, 0, full))])];
+  return [...new Set([...range(SEED, runSize(usual, large)), ...range(1, runSize(0, 0, full))])];
 }
 
 /** Creates a random number generator and prints its seed. */

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
-import { runSize } from '../helpers/long-run.js';
+import { longRunSize } from '../helpers/long-run.js';
 import { jsonText } from '../helpers/module-requests.js';
 import { ExactClient, requestText } from '../helpers/modules.js';
 import { temporaryFolder } from '../helpers/program.js';
@@ -198,7 +198,7 @@ t.test('random writes give a server in the default mode the same data', async (t
   const client = new ExactClient((await start(t, {})).server);
   const key = () => `j${random.int(3)}`;
   let accepted = 0;
-  for (let i = 0; i < runSize(1500, 4000); i++) {
+  for (let i = 0; i < longRunSize(1500, 4000); i++) {
     if (i % 10 === 0) client.ask('JSON.SET', key(), '$', jsonText(random));
     if (i % 50 === 0) client.ask('EXPIRE', key(), '1000');
     for (const words of [

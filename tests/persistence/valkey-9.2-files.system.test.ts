@@ -10,7 +10,7 @@ import { finishDump } from '../../persistence/rdb/dump-payload.js';
 import { RdbWriter } from '../../persistence/rdb/writer.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import { peek } from '../helpers/contents.js';
-import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { fileOf, savedBytes } from '../helpers/rdb.js';
 import { recordLog } from '../helpers/replicas.js';
@@ -139,7 +139,7 @@ for (const { program, codec, usual, others } of PROGRAMS) {
       t.equal(await call('DEBUG', 'DIGEST'), digest);
     }
     // The checksums treat each rest after their last stripe in another way.
-    for (let length = 0; length < 33; length += runSize(3, 1)) {
+    for (let length = 0; length < 33; length += longRunSize(3, 1)) {
       const value = Buffer.concat([Uint8Array.of(0, length), Buffer.alloc(length, 'v')]);
       t.equal(
         load(compress(t, fileOf('VALKEY081', length === 0 ? [] : [[{ key: 'k', value }]]))),
@@ -166,7 +166,7 @@ for (const { program, codec, usual, others } of PROGRAMS) {
     for (
       let at = 7;
       at < file.length;
-      at += at < 30 || at > file.length - 30 ? 1 : runSize(11, 1)
+      at += at < 30 || at > file.length - 30 ? 1 : longRunSize(11, 1)
     ) {
       const changed = Buffer.from(file);
       changed[at] ^= 1 << (at % 8);

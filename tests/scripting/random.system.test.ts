@@ -1,7 +1,7 @@
 /** Random scripts get the same reply from Valkey and from the engine. */
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
-import { runSize } from '../helpers/long-run.js';
+import { longRunSize } from '../helpers/long-run.js';
 import { protectedEngine } from '../helpers/lua-engine.js';
 import { flowProgram } from '../helpers/lua-flow-programs.js';
 import { brokenProgram, randomProgram, tableProgram } from '../helpers/lua-programs.js';
@@ -10,7 +10,7 @@ import { readCorpus } from '../helpers/record-corpus.js';
 import { needReference } from '../helpers/reference.js';
 import { seeded } from '../helpers/seeded.js';
 
-const PROGRAMS = Number(process.env.COUNT ?? runSize(20, 100));
+const PROGRAMS = Number(process.env.COUNT ?? longRunSize(20, 100));
 const LEXER = fileURLToPath(
   new URL('../../../tests/scripting/corpus/lexer.jsonl', import.meta.url),
 );

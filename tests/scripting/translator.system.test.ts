@@ -8,7 +8,7 @@ import type { Code } from '../../scripting/machine/code.js';
 import { INTERPRETED, Outcome, Region } from '../../scripting/machine/region.js';
 import { js } from '../../scripting/translator/source.js';
 import { translate } from '../../scripting/translator/translator.js';
-import { runSize } from '../helpers/long-run.js';
+import { longRunSize } from '../helpers/long-run.js';
 import { type EngineWishes, protectedEngine } from '../helpers/lua-engine.js';
 import { flowProgram } from '../helpers/lua-flow-programs.js';
 import { randomProgram } from '../helpers/lua-programs.js';
@@ -16,7 +16,7 @@ import { evaluate, withoutAddresses } from '../helpers/lua-replies.js';
 import { readCorpus } from '../helpers/record-corpus.js';
 import { seeded } from '../helpers/seeded.js';
 
-const PROGRAMS = Number(process.env.COUNT ?? runSize(8, 60));
+const PROGRAMS = Number(process.env.COUNT ?? longRunSize(8, 60));
 const CORPUS = fileURLToPath(new URL('../../../tests/scripting/corpus/', import.meta.url));
 
 const engineWith = (wishes: EngineWishes) => protectedEngine({ ticks: Infinity, ...wishes });

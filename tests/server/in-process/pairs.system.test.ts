@@ -7,7 +7,7 @@ import t from 'tap';
 import { Cluster, Redis } from 'valkey-ts/ioredis';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
 import { kept, startCluster, startSentinel, startServer } from '../../helpers/library.js';
-import { runSize } from '../../helpers/long-run.js';
+import { longRunSize } from '../../helpers/long-run.js';
 
 function tlsFeature() {
   const authority = new Authority(t);
@@ -110,7 +110,7 @@ const TOPOLOGIES = {
 const names = Object.keys(FEATURES);
 const pairs = names.flatMap((one, i) => names.slice(i + 1).map((other) => [one, other]));
 for (const [shift, [topology, start]] of Object.entries(TOPOLOGIES).entries()) {
-  for (const [one, other] of pairs.filter((_, i) => (i + 3 * shift) % runSize(7, 1) === 0)) {
+  for (const [one, other] of pairs.filter((_, i) => (i + 3 * shift) % longRunSize(7, 1) === 0)) {
     t.test(`${topology}: ${one} and ${other}`, async (t) => {
       const options = join(FEATURES[one], FEATURES[other]);
       const { change, connect, whole } = await start(t, options);

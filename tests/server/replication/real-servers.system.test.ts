@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { createServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
-import { runSize } from '../../helpers/long-run.js';
+import { longRunSize } from '../../helpers/long-run.js';
 import {
   FIRST_REPLICA_VERSION,
   findRealVersions,
@@ -239,7 +239,7 @@ for (const real of versions) {
   const chains = ['real ours ours', 'real real ours'];
   if (canFollow)
     chains.push('real ours real', 'ours real ours', 'ours real real', 'ours ours real');
-  for (const chain of runSize(chains.slice(0, 1), chains)) {
+  for (const chain of longRunSize(chains.slice(0, 1), chains)) {
     const starters = chain.split(' ').map((kind) => (kind === 'real' ? startReal : startOurs));
     t.test(`a chain with ${name}: ${chain}`, (t) => formChain(t, starters));
   }
