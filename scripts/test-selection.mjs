@@ -1,7 +1,23 @@
-// Selects whole test files by the helpers that they import, as the compiler resolves those imports.
+// Selects whole test files by name, or by the helpers that they import, as the compiler resolves those imports.
 import { relative, resolve, sep } from 'node:path';
 
 export const isSystem = (file) => file.endsWith('.system.test.ts');
+
+const among = (names) => (file) =>
+  names.some((name) => resolve(`tests/${name}.system.test.ts`) === resolve(file));
+
+/** The system tier and the long run leave these files to the full run. */
+export const isFullRunOnly = among([
+  'console/firefox',
+  'console/looks',
+  'package/exec-tools',
+  'package/next',
+  'package/oldest-runners',
+  'package/wine',
+  'persistence/large-keys',
+  'server/keyspace/heap',
+  'server/keyspace/resident-memory',
+]);
 
 /** Returns the files that import one of the modules or packages, directly or through other modules under `root`. */
 export async function importersOf(modules, files, root = 'tests') {

@@ -20,7 +20,7 @@ import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
 import { treeSeedsIn } from './test-seed.mjs';
-import { importersOf, isSystem } from './test-selection.mjs';
+import { importersOf, isFullRunOnly, isSystem } from './test-selection.mjs';
 
 const USAGE =
   'Usage: npm run test:file -- [--system] [--long] [--full] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
@@ -68,7 +68,9 @@ async function select(files) {
   const quick = files.filter((file) => !isSystem(file));
   if (!isLong && !isSystemOnly) return isQuickOnly ? quick : files;
   const varying = await usersOf(quick, 'slow', ...(isLong ? ['seeded', 'long-run'] : []));
-  return files.filter((file) => isSystem(file) || varying.includes(file));
+  return files.filter((file) =>
+    isSystem(file) ? isFull || !isFullRunOnly(file) : varying.includes(file),
+  );
 }
 
 function testsIn(path) {

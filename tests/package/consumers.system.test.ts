@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 
@@ -116,13 +116,6 @@ t.test('a failed test of node:test leaves a report', async (t) => {
 
 /** The tests above run these projects, which need only node:test. */
 const ALREADY_RUN = ['node-test-hooks', 'node-test-lifetime'];
-/** Arguments for `run.js` outside the full run. They omit the setups that another project has, and some pools of vitest. */
-const MAIN_RUNNERS = {
-  exec: ['jest', 'vitest', 'mocha', 'node', 'preset-ava', 'preset-tap'],
-  isolate: ['jest', 'vitest', 'vitest-threads', 'mocha', 'node'],
-  lifecycle: ['jest', 'vitest', 'mocha'],
-  register: ['jest', 'jest-after-env', 'vitest', 'vitest-vm', 'vitest-shared', 'mocha'],
-};
 
 t.test('the package works with current runners and clients', { skip }, async (t) => {
   const path = lockedProject(t, 'runners', tarball);
@@ -163,15 +156,18 @@ t.test('the package works with current runners and clients', { skip }, async (t)
   });
 
   for (const project of readdirSync(CONSUMERS).filter((name) => !ALREADY_RUN.includes(name))) {
-    await t.test(`the tests of the project ${project} pass`, async () => {
+    await t.test(`the tests of the project ${project} pass`, FULL_RUN_ONLY, async () => {
       cpSync(join(CONSUMERS, project), join(path, project), { recursive: true });
-      const runners = IS_FULL_RUN ? [] : (MAIN_RUNNERS[project] ?? []);
-      run(join(path, project), 'npm', 'test', '--silent', '--', ...runners);
+      run(join(path, project), 'npm', 'test', '--silent');
     });
   }
 
   const noBun = spawnSync('bun', ['--version']).status !== 0 && 'there is no Bun';
-  await t.test('the lifecycle and the preset work with Bun', { skip: noBun }, async () => {
-    for (const name of ['lifecycle', 'register']) run(join(path, name), 'node', 'run.js', 'bun');
-  });
+  await t.test(
+    'the lifecycle and the preset work with Bun',
+    { skip: FULL_RUN_ONLY.skip || noBun },
+    async () => {
+      for (const name of ['lifecycle', 'register']) run(join(path, name), 'node', 'run.js', 'bun');
+    },
+  );
 });

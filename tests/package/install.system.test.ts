@@ -54,12 +54,12 @@ function commitAll(folder: string): void {
 }
 
 const noGit = !existsSync(join(ROOT, '.git')) && 'this is no git repository';
-/** Each install from git builds the package again, so the long run has only the README's. */
+/** Each fresh clone builds the package again, so the long run has only the README's. */
 const skipGitVariant = FULL_RUN_ONLY.skip || skip || noGit;
 
 t.test(
   'npm pack in a fresh clone, then npm install and npx',
-  { skip: skip || noGit },
+  { skip: skipGitVariant },
   async (t) => {
     const [clone, project] = [freshClone(t), emptyProject(t)];
     const tarball = join(clone, run(clone, 'npm', 'pack', '--silent').trim());
@@ -84,7 +84,7 @@ t.test(
   },
 );
 
-t.test('npm start in a fresh clone serves the console', { skip: skip || noGit }, async (t) => {
+t.test('npm start in a fresh clone serves the console', { skip: skipGitVariant }, async (t) => {
   const [clone, port, http] = [freshClone(t), await freePort(), await freePort()];
   t.matchStrict(run(clone, 'npm', 'start', '--silent', '--', '--version'), VERSION);
   t.notOk(existsSync(join(clone, 'node_modules/tap')));
@@ -178,7 +178,7 @@ t.test(
   },
 );
 
-t.test("pnpm, and Yarn's Plug'n'Play", { skip }, async (t) => {
+t.test("pnpm, and Yarn's Plug'n'Play", { skip: FULL_RUN_ONLY.skip || skip }, async (t) => {
   const [tarball, tools] = [pack(t), emptyProject(t)];
   run(tools, 'npm', 'install', PNPM, YARN);
   const registry = run(tools, 'npm', 'config', 'get', 'registry').trim();

@@ -1,4 +1,4 @@
-/** The oldest supported test runners. The long run has one or two projects for each, and the full run has all. */
+/** The oldest supported test runners. Naming this file with `--long` runs one or two projects for each. */
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

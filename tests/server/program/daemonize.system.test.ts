@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { closing } from '../../helpers/closing.js';
-import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
+import { FULL_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePorts } from '../../helpers/ports.js';
 import {
   installProgram,
@@ -105,7 +105,7 @@ t.test('a startup that fails gives exit code 1 and the cause', async (t) => {
   t.matchStrict(await run(sentinel), { code: 1, stderr: />>> 'sentinel bad'/ });
 });
 
-t.test('the first process does not wait for ever', LONG_RUN_ONLY, async (t) => {
+t.test('the first process does not wait for ever', FULL_RUN_ONLY, async (t) => {
   const { daemonize, dir, pid } = await place(t);
   execFileSync('mkfifo', [join(dir, 'users')]);
   const { code, stderr } = await daemonize('--aclfile users');

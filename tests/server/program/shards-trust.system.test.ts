@@ -6,7 +6,7 @@ import net from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Authority, identityOf, noOpenssl } from '../../helpers/certificates.js';
-import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
+import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort, freePorts } from '../../helpers/ports.js';
 import { type Program, startProgram, temporaryFolder } from '../../helpers/program.js';
 import { connectSecure } from '../../helpers/tls-server.js';
@@ -202,7 +202,7 @@ t.test('a node that cannot save makes the exit code 1', async (t) => {
   t.matchStrict(await stop(program), { code: 1, stdout: /could not save, and is forced to end/ });
 });
 
-t.test('a join that nobody answers ends with the cause', LONG_RUN_ONLY, async (t) => {
+t.test('a join that nobody answers ends with the cause', FULL_RUN_ONLY, async (t) => {
   const port = await freePort();
   await startProgram(t, ['--port', `${port}`]).says('Ready to accept');
   const { args } = await place(t, 1);
