@@ -19,6 +19,25 @@ export const isFullRunOnly = among([
   'server/keyspace/resident-memory',
 ]);
 
+/** These system files measure their own memory, or leave globals changed. */
+export const needsOwnProcess = among([
+  'datatypes/full-heap',
+  'datatypes/out-of-memory',
+  'docs/snippets',
+  'modules/search-heap',
+  'persistence/large-keys',
+  'server/http/rest/libraries',
+  'server/keyspace/cache-churn',
+  'server/keyspace/heap',
+  'server/keyspace/memory',
+  'server/keyspace/used-memory',
+  'server/log/log',
+  'server/scripting/hostile-scripts',
+  'server/slow-receivers',
+  'server/soak',
+  'server/unexpected-errors',
+]);
+
 /** Returns the files that import one of the modules or packages, directly or through other modules under `root`. */
 export async function importersOf(modules, files, root = 'tests') {
   const { build } = await import('esbuild');

@@ -1,7 +1,7 @@
 // Runs tests, after compiling and bundling what has changed. A file's name says its tier.
 //
 //   test.mjs                 the quick tier, NAME.test.ts: the files share a few processes
-//   test.mjs --system        the system tier: NAME.system.test.ts, each in its own process, and the files that use `slowTest`
+//   test.mjs --system        the system tier: NAME.system.test.ts, and the files that use `slowTest`
 //   test.mjs --long          the system tier and the quick files that use a seed, a run size or `slowTest`
 //   test.mjs --full          the long run with the largest sizes, and with every runner, installer and platform
 //   test.mjs --seeds 1-20    the files that use a seed, at their large sizes, once for each seed
@@ -12,7 +12,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { compile } from './compile.mjs';
@@ -20,7 +20,7 @@ import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
 import { treeSeedsIn } from './test-seed.mjs';
-import { importersOf, isFullRunOnly, isSystem } from './test-selection.mjs';
+import { importersOf, isFullRunOnly, isSystem, needsOwnProcess } from './test-selection.mjs';
 
 const USAGE =
   'Usage: npm run test:file -- [--system] [--long] [--full] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
@@ -55,12 +55,14 @@ const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
 const MAX_FAILURE_LINES = 150;
+const SYSTEM_FILES_PER_PROCESS = 5;
 
 const usersOf = (files, ...helpers) =>
   importersOf(
     helpers.map((name) => `tests/helpers/${name}.ts`),
     files,
   );
+const mayUseRegistry = (file) => isSystem(file) && /^tests.(docs|package)\b/.test(file);
 const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 
 async function select(files) {
@@ -82,17 +84,19 @@ function testsIn(path) {
 }
 
 /** Starts Node. `timer.refresh()` gives it the time of another file. */
-function start(args, stdio, files = 1) {
+function start(args, stdio, files) {
   // coverage.mjs has a module to be loaded first.
   const first = process.env.TEST_IMPORT ? ['--import', process.env.TEST_IMPORT] : [];
-  if (grep && files === 1) first.push('--import', './scripts/test-grep.mjs');
+  if (grep && files.length === 1) first.push('--import', './scripts/test-grep.mjs');
   const child = spawn(process.execPath, ['--enable-source-maps', ...first, ...args], {
     env: {
       ...process.env,
-      TAP_TIMEOUT: `${TIMEOUT_S * files}`,
+      TAP_TIMEOUT: `${TIMEOUT_S * files.length}`,
       ...(isLong && { LONG_RUN: '1', TREE_SEED: treeSeed }),
       ...(isFull && { FULL_RUN: '1' }),
       ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),
+      // Each Node process would spend a tenth of a second on reading these.
+      ...(!files.some(mayUseRegistry) && { NODE_EXTRA_CA_CERTS: undefined }),
       ...(grep && { TAP_GREP: grep }),
     },
     stdio,
@@ -141,9 +145,8 @@ function failureIn(output) {
  * error fails the file that was running, and the remaining files get a new one.
  */
 async function runTogether(files, report) {
-  const loader = isSystem(files[0]) ? [] : ['scripts/test-process.mjs'];
-  const args = [...loader, ...files.map(compiled)];
-  const { child, timer, status } = start(args, ['ignore', 'pipe', 'pipe'], files.length);
+  const args = ['scripts/test-process.mjs', ...files.map(compiled)];
+  const { child, timer, status } = start(args, ['ignore', 'pipe', 'pipe'], files);
   const left = [...files];
   let [lines, startMs, hasFailed] = [[], performance.now(), false];
   const endFile = (hasCrashed) => {
@@ -161,20 +164,33 @@ async function runTogether(files, report) {
     });
   }
   const ending = await status;
-  const isWhole = loader.length === 0 || lines.includes('# end of file');
+  const isWhole = lines.includes('# end of file');
   lines.push(`The process ended with ${ending}`);
   // tap exits with 1 after a failure in any file.
   endFile(!isWhole || (ending !== 0 && !(ending === 1 && hasFailed)));
   if (left.length > 0) await runTogether(left, report);
 }
 
+/** Groups system files within their directories, so that a new file changes no group elsewhere. */
+function groupsOf(files) {
+  const groups = [];
+  for (const file of files) {
+    const group = groups.findLast(([first]) => dirname(first) === dirname(file));
+    if (group?.length < SYSTEM_FILES_PER_PROCESS) group.push(file);
+    else groups.push([file]);
+  }
+  return groups;
+}
+
 /** The files of each process, slowest process first. Which files meet does not depend on timing. */
 function processesFor(files) {
-  const alone = files.filter((file) => isSystem(file) || large.includes(file));
+  const alone = files.filter((file) => needsOwnProcess(file) || isolated.includes(file));
   const shared = files.filter((file) => !alone.includes(file));
+  const quick = shared.filter((file) => !isSystem(file));
   return [
     ...alone.map((file) => [file]),
-    ...Array.from({ length: JOBS }, (_, job) => shared.filter((_, i) => i % JOBS === job)),
+    ...groupsOf(shared.filter(isSystem)),
+    ...Array.from({ length: JOBS }, (_, job) => quick.filter((_, i) => i % JOBS === job)),
   ]
     .filter((some) => some.length > 0)
     .sort((a, b) => expectedSeconds(b) - expectedSeconds(a));
@@ -230,12 +246,14 @@ async function runSeeds(files) {
 async function run(files) {
   if (seeds !== null) return runSeeds(files);
   if (files.length !== 1) return runAll(files);
-  return (await start([compiled(files[0])], 'inherit').status) === 0;
+  return (await start([compiled(files[0])], 'inherit', files).status) === 0;
 }
 
 const files = (await Promise.all((paths.length > 0 ? paths : ['tests']).map(testsIn))).flat();
-/** Quick files that need a process of their own, because the full run enlarges them. */
-const large = isFull ? await usersOf(files, 'long-run') : [];
+/** Files that get their own process because they use the browser, or because a search enlarges them. */
+const isolated = isQuickOnly
+  ? []
+  : await usersOf(files, 'browser', ...(isSearch ? ['long-run'] : []));
 installFor(files.some(isSystem) ? 'slow' : 'quick');
 await Promise.all([compile(), bundleFor(files)]);
 if (paths.length === 0 && !isQuickOnly) process.env.TEST_TARBALL = packOnce();

@@ -21,6 +21,7 @@ export const WITH_BROWSER = { skip: !CHROMIUM && 'SKIPPED: chromium is not on th
 export const LONG_WITH_BROWSER = { skip: WITH_BROWSER.skip || LONG_RUN_ONLY.skip };
 
 const launched: { browser?: Promise<Browser> } = {};
+// This runs once, so the runner gives each file that imports this module its own process.
 tap.teardown(async () => (await launched.browser)?.close());
 
 /**
