@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, sep } from 'node:path';
 
+/** The elapsed seconds and the CPU seconds of each slow file in the long run. */
 const RECORD = 'scripts/test-durations.json';
 const MIN_RECORDED_SECONDS = 15;
 const PRINTED_ROWS = 10;
@@ -12,12 +13,12 @@ const slowestFirst = (rows) => rows.toSorted(([, a], [, b]) => b - a);
 
 /** Estimates the duration of a process. A file without a record counts as one second. */
 export function expectedSeconds(files) {
-  return files.reduce((sum, file) => sum + (recorded[keyOf(file)] ?? 1), 0);
+  return files.reduce((sum, file) => sum + (recorded[keyOf(file)]?.[0] ?? 1), 0);
 }
 
 /** Prints the slowest directories and files. `UPDATE_DURATIONS=1` also replaces the record, if `isWholeRun`. */
 export function reportDurations(results, isWholeRun) {
-  const files = slowestFirst(results.map(({ file, seconds }) => [keyOf(file), seconds]));
+  const files = slowestFirst(results.map(({ file, seconds, cpu }) => [keyOf(file), seconds, cpu]));
   const total = results.reduce((sum, { seconds }) => sum + seconds, 0);
   const directories = new Map();
   for (const [file, seconds] of files) {
@@ -34,6 +35,6 @@ export function reportDurations(results, isWholeRun) {
   if (!process.env.UPDATE_DURATIONS || !isWholeRun) return;
   const slow = files
     .filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS)
-    .map(([file, seconds]) => [file, Math.round(seconds)]);
-  writeFileSync(RECORD, `${JSON.stringify(Object.fromEntries(slow), null, 2)}\n`);
+    .map(([file, ...times]) => `  "${file}": [${times.map(Math.round).join(', ')}]`);
+  writeFileSync(RECORD, `{\n${slow.join(',\n')}\n}\n`);
 }

@@ -1,6 +1,7 @@
 // Runs the compiled test files that are its arguments in one process, one after the other. After each file it prints
-// a comment, by which test.mjs divides the output.
+// its CPU time, and a comment by which test.mjs divides the output.
 import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 
 // tap names the folders of `t.testdir` after the command line, which must be short and differ between processes.
@@ -14,10 +15,20 @@ const teardowns = [];
 t.teardown = (undo) => teardowns.push(undo);
 t.setTimeout = () => {};
 
+/** On Linux, this includes the child processes that have ended. */
+function cpuSeconds() {
+  const { user, system } = process.cpuUsage();
+  const stat = existsSync('/proc/self/stat') ? readFileSync('/proc/self/stat', 'latin1') : '';
+  const childTicks = stat.split(') ').at(-1).split(' ').slice(13, 15);
+  return childTicks.reduce((sum, ticks) => sum + ticks / 100, (user + system) / 1e6);
+}
+
 for (const file of files) {
+  const before = file === files[0] ? 0 : cpuSeconds();
   t.jobs = 1;
   await import(pathToFileURL(file));
   while (!t.idle) await once(t, 'idle');
   while (teardowns.length > 0) await teardowns.pop()();
+  t.comment(`CPU seconds: ${(cpuSeconds() - before).toFixed(2)}`);
   t.comment('end of file');
 }

@@ -152,7 +152,11 @@ async function runTogether(files, report) {
   const endFile = (hasCrashed) => {
     const counts = countsIn(lines);
     if (hasCrashed) counts.fail ||= 1;
-    report({ file: left.shift(), ...counts, lines, seconds: (performance.now() - startMs) / 1000 });
+    const seconds = (performance.now() - startMs) / 1000;
+    const cpu = Number(
+      lines.findLast((line) => line.startsWith('# CPU seconds:'))?.split(':')[1] ?? 0,
+    );
+    report({ file: left.shift(), ...counts, lines, seconds, cpu });
     [lines, startMs, hasFailed] = [[], performance.now(), hasFailed || counts.fail > 0];
   };
   for (const input of [child.stdout, child.stderr]) {
@@ -209,9 +213,11 @@ function commandToRepeat(file) {
 async function runAll(files) {
   const results = [];
   const report = ({ lines, ...result }) => {
-    const { fail, file, pass, seconds, skip } = result;
+    const { cpu, fail, file, pass, seconds, skip } = result;
     const facts = `${pass} passed${skip > 0 ? `, ${skip} skipped` : ''}, ${seconds.toFixed(1)} s`;
-    console.log(`${fail > 0 ? 'not ok' : 'ok'} ${results.push(result)} - ${file} (${facts})`);
+    console.log(
+      `${fail > 0 ? 'not ok' : 'ok'} ${results.push(result)} - ${file} (${facts}, CPU ${cpu.toFixed(1)} s)`,
+    );
     for (const reason of skipReasonsIn(lines)) console.log(`# skipped: ${reason}`);
     if (fail === 0) return;
     console.log(`#   To repeat: ${commandToRepeat(file)}`);
