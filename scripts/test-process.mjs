@@ -2,6 +2,7 @@
 // its CPU time, and a comment by which test.mjs divides the output.
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 // tap names the folders of `t.testdir` after the command line, which must be short and differ between processes.
@@ -14,6 +15,8 @@ if (process.env.TAP_GREP) await import('./test-grep.mjs');
 const teardowns = [];
 t.teardown = (undo) => teardowns.push(undo);
 t.setTimeout = () => {};
+// tap prints a test's name only with its first result, which a hanging test may never have.
+t.on('subtestStart', ({ name }) => console.error(`# starting: ${name}`));
 
 /** On Linux, this includes the child processes that have ended. */
 function cpuSeconds() {
@@ -31,4 +34,6 @@ for (const file of files) {
   while (teardowns.length > 0) await teardowns.pop()();
   t.comment(`CPU seconds: ${(cpuSeconds() - before).toFixed(2)}`);
   t.comment('end of file');
+  // Lets the output drain, in case the next file blocks the event loop.
+  await setImmediate();
 }

@@ -50,10 +50,10 @@ const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
 let treeSeed = process.env.TREE_SEED || undefined;
 /** As `IS_SEARCH` in tests/helpers/long-run.ts. */
 const isSearch = isFull || seeds !== null || (isLong && treeSeed !== undefined);
-/** The time that one file may take. */
-const TIMEOUT_S = Number(process.env.TAP_TIMEOUT ?? (isLong ? 1800 : 600));
 /** Most files wait for other processes or for timers part of the time. */
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
+/** test-process.mjs prints this before the name of each test. */
+const STARTING = '# starting: ';
 const MAX_FAILURE_LINES = 150;
 const SYSTEM_FILES_PER_PROCESS = 5;
 
@@ -83,15 +83,21 @@ function testsIn(path) {
   return select(files.sort());
 }
 
-/** Starts Node. `timer.refresh()` gives it the time of another file. */
-function start(args, stdio, files) {
+/** The time that a top-level test may take. */
+function timeoutSeconds(files) {
+  const usual = files.some(isSystem) ? 600 : 60;
+  return Number(process.env.TAP_TIMEOUT) || (isLong ? 1800 : usual);
+}
+
+/** Starts Node. `timer.refresh()` gives it the time of another test. */
+function start(files) {
+  const args = ['scripts/test-process.mjs', ...files.map(compiled)];
   // coverage.mjs has a module to be loaded first.
   const first = process.env.TEST_IMPORT ? ['--import', process.env.TEST_IMPORT] : [];
-  if (grep && files.length === 1) first.push('--import', './scripts/test-grep.mjs');
   const child = spawn(process.execPath, ['--enable-source-maps', ...first, ...args], {
     env: {
       ...process.env,
-      TAP_TIMEOUT: `${TIMEOUT_S * files.length}`,
+      TAP_TIMEOUT: '0',
       ...(isLong && { LONG_RUN: '1', TREE_SEED: treeSeed }),
       ...(isFull && { FULL_RUN: '1' }),
       ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),
@@ -99,10 +105,10 @@ function start(args, stdio, files) {
       ...(!files.some(mayUseRegistry) && { NODE_EXTRA_CA_CERTS: undefined }),
       ...(grep && { TAP_GREP: grep }),
     },
-    stdio,
+    stdio: ['ignore', 'pipe', 'pipe'],
   });
   // tap's own timeout needs the event loop. And a process that a test has left behind may hold the pipes open.
-  const timer = setTimeout(() => child.kill('SIGKILL'), (TIMEOUT_S + 10) * 1000);
+  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutSeconds(files) * 1000);
   child.once('exit', () => {
     clearTimeout(timer);
     setTimeout(() => [child.stdout?.destroy(), child.stderr?.destroy()], 5000).unref();
@@ -144,11 +150,15 @@ function failureIn(output) {
  * Runs files in one process, and hands each one's result to `report`. A process that crashes, hangs or exits with an
  * error fails the file that was running, and the remaining files get a new one.
  */
-async function runTogether(files, report) {
-  const args = ['scripts/test-process.mjs', ...files.map(compiled)];
-  const { child, timer, status } = start(args, ['ignore', 'pipe', 'pipe'], files);
+async function runTogether(files, report, onLine) {
+  const { child, timer, status } = start(files);
   const left = [...files];
   let [lines, startMs, hasFailed] = [[], performance.now(), false];
+  let running = 'none';
+  const keep = (line) => {
+    lines.push(line);
+    onLine?.(line);
+  };
   const endFile = (hasCrashed) => {
     const counts = countsIn(lines);
     if (hasCrashed) counts.fail ||= 1;
@@ -161,14 +171,19 @@ async function runTogether(files, report) {
   };
   for (const input of [child.stdout, child.stderr]) {
     createInterface({ input }).on('line', (line) => {
+      if (line.startsWith(STARTING)) {
+        running = line.slice(STARTING.length);
+        return timer.refresh();
+      }
       // The last file answers for the end of the process too.
-      if (line !== '# end of file' || left.length === 1) return lines.push(line);
+      if (line !== '# end of file' || left.length === 1) return keep(line);
       endFile(false);
       timer.refresh();
     });
   }
   const ending = await status;
   const isWhole = lines.includes('# end of file');
+  if (child.killed) keep(`not ok - timeout; the last test to start was: ${running}`);
   lines.push(`The process ended with ${ending}`);
   // tap exits with 1 after a failure in any file.
   endFile(!isWhole || (ending !== 0 && !(ending === 1 && hasFailed)));
@@ -252,7 +267,8 @@ async function runSeeds(files) {
 async function run(files) {
   if (seeds !== null) return runSeeds(files);
   if (files.length !== 1) return runAll(files);
-  return (await start([compiled(files[0])], 'inherit', files).status) === 0;
+  const { fail } = await new Promise((report) => runTogether(files, report, console.log));
+  return fail === 0;
 }
 
 const files = (await Promise.all((paths.length > 0 ? paths : ['tests']).map(testsIn))).flat();

@@ -2,14 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const LOOK_MS = 10;
-/** Long enough for a busy machine. Only a test that fails waits this long. */
-const PATIENCE_MS = 60_000;
+/** Long enough for a busy machine. In the quick tier, it ends before the runner's limit, which tells less. */
+const PATIENCE_MS = process.env.QUICK_TIER_ONLY ? 45_000 : 60_000;
 
 /**
  * Resolves when `holds` returns true.
  *
  * @param what - For the error: what is waited for. By default the source of `holds`.
- * @throws {Error} When that does not happen within a minute.
+ * @throws {Error} When that does not happen in time.
  */
 export async function until(
   holds: () => boolean | Promise<boolean>,

@@ -8,6 +8,7 @@ import { runSize } from '../helpers/long-run.js';
 import { ExactClient, startWithSeries } from '../helpers/modules.js';
 import { advanceUntil, folder, follow } from '../helpers/replicas.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
+import { slowTest } from '../helpers/slow.js';
 import { checkTermIndex } from '../helpers/term-index.js';
 
 const KEYS = ['k', 'l', 'm', 'n'];
@@ -61,7 +62,7 @@ for (const [title, module] of [
   ['built in', 'timeseries'],
   ["as a user's module", { ...timeseries }],
 ]) {
-  t.test(`queries follow every change of the keys: ${title}`, async (t) => {
+  slowTest(`queries follow every change of the keys: ${title}`, async (t) => {
     const random = seeded(t);
     const config = { dir: folder(t), 'maxmemory-policy': 'volatile-random' };
     const started = await startWithSeries(t, { config, modules: [module], replays: false });
