@@ -42,7 +42,7 @@ function inBothModes(domain: Domain, redis: Partial<Domain> = {}): Domain[] {
 }
 
 /** For a module whose writes are the same in both modes. */
-const SHALLOW = { depths: [0, 1] } as const;
+const SHALLOW = { depths: [1, 1] } as const;
 
 const JSON_READS = ['JSON.GET k', 'JSON.GET j'];
 
@@ -73,7 +73,7 @@ const json = inBothModes({
     ...ANY_TYPE,
   ],
   reads: JSON_READS,
-  depths: [0, 2],
+  depths: [1, 2],
 });
 
 const NUMBERS = `{0,-1,-0,-0.0,0.5,${INT64_MAX},1e308,9e308,${MIN_DOUBLE}}`;
@@ -85,7 +85,7 @@ const jsonNumbers = inBothModes(
     starts: expand(`JSON.SET k $ [${NUMBERS}]`, 'JSON.SET k $ -0.0; JSON.NUMINCRBY k $ -0.0'),
     writes: expand(`{JSON.NUMINCRBY,JSON.NUMMULTBY} k $[0] ${NUMBERS}`, 'JSON.CLEAR k $[0]'),
     reads: JSON_READS,
-    depths: [0, 3],
+    depths: [1, 3],
   },
   { writes: expand('JSON.NUMPOWBY k $[0] {-1,0.5,63}') },
 );
@@ -114,7 +114,7 @@ const jsonNames = inBothModes({
     ...MEMBER_NAMES.map((name) => `JSON.MERGE k $.* {"${name}":2}`),
   ],
   reads: JSON_READS,
-  depths: [0, 1],
+  depths: [1, 1],
 });
 
 /** A filter for one item that contains `a`: as the argument of BF.LOAD, and as a DUMP payload. */
@@ -152,7 +152,7 @@ const bloom = inBothModes(
       ...ANY_TYPE,
     ],
     reads: BLOOM_READS,
-    depths: [0, 3],
+    depths: [1, 3],
   },
   { ...SHALLOW, writes: ['BF.RESERVE k 0.1 1 EXPANSION 0 NONSCALING'] },
 );
@@ -165,7 +165,7 @@ const bloomSettings: Domain = {
   ).map((settings) => `${settings}; BF.ADD k a`),
   writes: expand('BF.MADD {k,j} {b,c d e f}', 'BF.RESERVE j 0.1 1', 'BF.INSERT j', 'DEL k'),
   reads: BLOOM_READS,
-  depths: [0, 2],
+  depths: [1, 2],
 };
 
 /** A filter with two slots that contains `a`. */
@@ -192,7 +192,7 @@ const cuckoo = inBothModes(
       ...ANY_TYPE,
     ],
     reads: ['CF.INFO k', 'CF.COUNT k a'],
-    depths: [0, 3],
+    depths: [1, 3],
   },
   SHALLOW,
 );
@@ -211,7 +211,7 @@ const countMin = inBothModes(
       ...ANY_TYPE,
     ),
     reads: ['CMS.INFO k', 'CMS.QUERY k a b ""'],
-    depths: [0, 3],
+    depths: [1, 3],
   },
   SHALLOW,
 );
@@ -228,7 +228,7 @@ const topK = inBothModes(
       ...ANY_TYPE,
     ),
     reads: ['TOPK.INFO k', 'TOPK.LIST k WITHCOUNT', 'TOPK.COUNT k 1 2 3 ""'],
-    depths: [0, 3],
+    depths: [1, 3],
   },
   SHALLOW,
 );
@@ -247,7 +247,7 @@ const tDigest = inBothModes(
       ...ANY_TYPE,
     ),
     reads: ['TDIGEST.QUANTILE k 0 0.5 1', 'TDIGEST.RANK j 0'],
-    depths: [0, 3],
+    depths: [1, 3],
   },
   SHALLOW,
 );
@@ -273,7 +273,7 @@ const series = inBothModes(
       ...ANY_TYPE,
     ),
     reads: SERIES_READS,
-    depths: [0, 2],
+    depths: [1, 2],
   },
   SHALLOW,
 );
@@ -291,7 +291,7 @@ const seriesChoices: Domain = {
     `TS.CREATERULE k j AGGREGATION ${AGGREGATORS} 1`,
   ),
   reads: SERIES_READS,
-  depths: [0, 1],
+  depths: [1, 1],
 };
 
 const withRule = (rule: string) =>
@@ -304,7 +304,7 @@ const aggregators: Domain = {
   starts: expand(`${withRule(`${AGGREGATORS} 3 2`)}; TS.MADD k 0 ${MAX_DOUBLE} k 1 ${MAX_DOUBLE}`),
   writes: expand(`TS.ADD k {1,2,5} {nan,-${MAX_DOUBLE}}`, 'TS.DEL k {0 0,1 +}'),
   reads: SERIES_READS,
-  depths: [0, 2],
+  depths: [1, 2],
 };
 
 const rules = inBothModes(
@@ -329,7 +329,7 @@ const rules = inBothModes(
       'SWAPDB 0 1',
     ),
     reads: SERIES_READS,
-    depths: [0, 2],
+    depths: [1, 2],
   },
   SHALLOW,
 );
@@ -365,7 +365,7 @@ const definitions = inBothModes(
       `FT.CREATE i SCHEMA a VECTOR HNSW 12 ${VECTOR} COSINE M 2000000 EF_CONSTRUCTION 1 EF_RUNTIME 1`,
       'FT.CREATE {"",\xff} SCHEMA {"",AS,WEIGHT} AS {AS,TAG} NUMERIC 0 TEXT',
     ),
-    depths: [0, 1],
+    depths: [1, 1],
   },
   {
     writes: expand(
@@ -394,7 +394,7 @@ const indexes = inBothModes(
       'FLUSHDB',
     ),
     reads: ['FT.SEARCH i x NOCONTENT LIMIT 0 0'],
-    depths: [0, 3],
+    depths: [1, 3],
   },
   {
     writes: expand(
@@ -440,7 +440,7 @@ const limits = inBothModes({
     `JSON.CLEAR k ${INNERMOST}[0]`,
     `JSON.ARRAPPEND k $ "${'x'.repeat(300_000)}"`,
   ],
-  depths: [0, 1],
+  depths: [1, 1],
 });
 
 export const MODULE_DOMAINS: readonly Domain[] = [
