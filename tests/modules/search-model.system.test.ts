@@ -216,6 +216,24 @@ t.test(
   },
 );
 
+t.test('a key expires from the index although there was no memory for its deadline', async (t) => {
+  const { call, clock, server } = await startWithSearch(t);
+  await call('FT.CREATE', 'i', 'SCHEMA', 'n', 'NUMERIC');
+  await call('HSET', 'k', 'n', 1);
+  const count = () => call('FT.SEARCH', 'i', '*', 'LIMIT', 0, 0);
+  t.strictSame(await count(), [1]);
+  const [index] = server.engine.modules.loaded.at(-1).state.registry.all;
+  const failures = t.capture(index.deadlines, 'set', () =>
+    server.engine.context.arena.allocate(2 ** 40),
+  );
+  t.equal(await call('PEXPIRE', 'k', 1), 1);
+  t.equal(failures().length, 1);
+  failures.restore();
+  // Active expiration, which would also update the index, does not run this soon.
+  await clock.advance(2);
+  t.strictSame(await count(), [0]);
+});
+
 t.test('when all documents are gone, so are their terms', async (t) => {
   const { call, change, documents } = await startModel(t, 300);
   for (let i = 0; i < 2000; i++) change();

@@ -202,6 +202,16 @@ t.test('a well-formed file that needs another server is reported, and not cut', 
   });
 });
 
+t.test('a check says why a module failed to load', async (t) => {
+  const { dir, rdb } = await makeFiles(t);
+  const module = join(dir, 'broken.mjs');
+  writeFileSync(module, "throw new Error('no license key');");
+  t.matchStrict(run(['--check-rdb', rdb, '--loadmodule', module]), {
+    code: 1,
+    output: /no license key.*Cannot load the modules/s,
+  });
+});
+
 t.test('a check runs no command that acts beyond the data', async (t) => {
   const files = await makeFiles(t);
   const rdb = readFileSync(files.rdb);

@@ -83,6 +83,25 @@ t.test('a replica of another supervisor takes over too', LONG_RUN_ONLY, async (t
   t.equal(await ask(second.port, 'GET b'), KEPT);
 });
 
+t.test(
+  'a joining node announces the address that reaches its target, unless one is set',
+  async (t) => {
+    const first = await place(t, 1);
+    await ready(t, [...first.args, '--shards', '1']);
+    const joining = ['--shards', '1', '--join', `127.0.0.1:${first.port}@${first.bus}`];
+    // A node that does not join would announce the first of these.
+    const bind = ['--bind', '127.0.0.2', '127.0.0.1', '127.0.0.3'];
+    for (const [ip, ...settings] of [
+      ['127.0.0.1'],
+      ['127.0.0.3', '--cluster-announce-ip', '127.0.0.3'],
+    ]) {
+      const { args, port } = await place(t, 1);
+      const program = await ready(t, [...args, ...joining, ...bind, ...settings]);
+      t.match(program.stdout().split(READY)[1], `${ip}:${port}`);
+    }
+  },
+);
+
 t.test('after all were killed, the node with the newer file serves', async (t) => {
   const { args, port } = await place(t, 2);
   const words = [...args, '--shards', '1', '--replicas', '1'];
