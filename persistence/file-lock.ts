@@ -7,7 +7,7 @@
  * see it, except those in containers with a network of their own. macOS and the BSDs lock a file in the folder for
  * temporary files as they open it. Valkey sees none of these.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import {
   closeSync,
   constants,
@@ -67,14 +67,27 @@ export class FileLock {
 }
 
 function lockByListening(name: string): Attempt {
-  const isWindows = process.platform === 'win32';
-  const socket = net.createServer((connection) => connection.destroy());
-  // `listening` tells below whether it worked.
-  socket.on('error', () => {});
-  socket.listen({ path: isWindows ? `\\\\.\\pipe\\${name}` : `\0${name}`, exclusive: true });
-  socket.unref();
-  const holder = socket.listening ? null : isWindows ? UNKNOWN_HOLDER : holderOf(name);
+  const socket = listenAt(name);
+  const holder = socket.listening
+    ? null
+    : (holderOf(name) ?? (canListen() ? UNKNOWN_HOLDER : null));
   return holder === null ? { release: () => socket.close() } : { holder };
+}
+
+/** The result's `listening` tells immediately whether it worked, but the reason for a failure comes too late. */
+function listenAt(name: string): net.Server {
+  const path = process.platform === 'win32' ? `\\\\.\\pipe\\${name}` : `\0${name}`;
+  const socket = net.createServer((connection) => connection.destroy());
+  socket.on('error', () => {});
+  return socket.listen({ path, exclusive: true }).unref();
+}
+
+/** Distinguishes a name that is in use from a system that has no such sockets. */
+function canListen(): boolean {
+  const probe = listenAt(`valkey-ts-probe-${randomUUID()}`.padEnd(NAME_BYTES, '-'));
+  const { listening } = probe;
+  probe.close();
+  return listening;
 }
 
 function lockByOpening(name: string): Attempt {
@@ -94,7 +107,7 @@ function nameOf(directory: string, files: string): string {
   return `valkey-ts-files-${hash}`.padEnd(NAME_BYTES, '-');
 }
 
-/** Describes the process that has a socket of this name; null when there is none. */
+/** Describes the process that has a socket of this name; null when /proc shows none. */
 function holderOf(name: string): string | null {
   const row = linesOf('/proc/net/unix').find((line) => line.includes(`@${name}`));
   if (row === undefined) return null;
