@@ -1,6 +1,6 @@
 /** The machines of the simulation, with fixed settings and a script in place of a seed. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
@@ -33,7 +33,7 @@ export class Scene implements Site {
   readonly random = new Random(1);
   readonly timeline = new Timeline();
   readonly network = new LocalNetwork(new SkewedClock(this.timeline));
-  readonly folder = mkdtempSync(join(tmpdir(), 'scene-'));
+  readonly folder = realpathSync(mkdtempSync(join(tmpdir(), 'scene-')));
   readonly drawn = {};
   readonly log: string[] = [];
   /** Alarming lines of the log. The test fails unless it has taken them off. */
