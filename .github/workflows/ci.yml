@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
 
 permissions:
   contents: read
@@ -15,16 +17,24 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init
-    timeout-minutes: 120
+    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 90 }}
+    env:
+      REQUIRE_PEERS: "1"
     steps:
       - uses: actions/checkout@v4
+      # The checkout belongs to the host's user, and the container runs as root.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Redis, older versions of Valkey, and other builds of Node come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run
-        env:
-          REQUIRE_PEERS: "1"
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      # The number of the day, spaced like the seeds of --seeds, so that no two days simulate the same ones.
+      - if: github.event_name == 'schedule'
+        run: |
+          day=$(($(date +%s) / 86400))
+          TREE_SEED=$((day * 10001)) .ci/run --full
 
   # The tests of the program need POSIX and, in places, Linux. The library runs everywhere.
   library:
