@@ -48,6 +48,13 @@ export class ClientEviction {
     if (this.mustCount || isExceeded) this.evict();
   }
 
+  /** As `check`, before the request runs for which a client's query buffer has grown. @internal */
+  checkGrowthOf(client: Client): void {
+    if (!this.isOn) return;
+    this.clients.noteMemory(client);
+    this.check();
+  }
+
   /** As `check`, even when the last one found no evictable client. */
   private checkAgain(): void {
     this.hasNoEvictable = false;

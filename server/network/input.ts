@@ -9,6 +9,7 @@
 import type { Request } from '../../protocol/request.js';
 import { Parsed } from '../../protocol/request-parser.js';
 import type { Clients } from '../clients/clients.js';
+import type { ClientEviction } from '../clients/eviction.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import { ReplyMode } from '../clients/state/options.js';
@@ -24,6 +25,7 @@ const MAX_SHOWN_BYTES = 128;
 export interface InputParts {
   readonly commands: CommandTable;
   readonly clients: Clients;
+  readonly clientEviction: Pick<ClientEviction, 'checkGrowthOf'>;
   readonly replies: Pick<Replies, 'closeAfter' | 'error' | 'limits'>;
   readonly executor: Pick<Executor, 'serve'> & { readonly timing: Pick<Timing, 'notePipeline'> };
 }
@@ -31,6 +33,7 @@ export interface InputParts {
 export class Input {
   private readonly context: ServerContext;
   private readonly clients: Clients;
+  private readonly clientEviction: InputParts['clientEviction'];
   private readonly replies: InputParts['replies'];
   private readonly executor: InputParts['executor'];
   private readonly roundRobin: RoundRobin;
@@ -39,6 +42,7 @@ export class Input {
   constructor(context: ServerContext, parts: InputParts, roundRobin: RoundRobin) {
     this.context = context;
     this.clients = parts.clients;
+    this.clientEviction = parts.clientEviction;
     this.replies = parts.replies;
     this.executor = parts.executor;
     this.roundRobin = roundRobin;
@@ -54,9 +58,11 @@ export class Input {
       return input.handler.receive(bytes.subarray(start, end), end - start);
     }
     if (input.end > 0) {
+      const { memoryBytes } = input;
       input.append(bytes, start, end);
       if (this.isOverLimit(client) || input.awaitsTurn) return;
-      this.runPending(client);
+      if (input.memoryBytes > memoryBytes) this.clientEviction.checkGrowthOf(client);
+      if (!client.closed) this.runPending(client);
       return;
     }
     input.parser.at = start;

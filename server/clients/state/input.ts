@@ -63,8 +63,7 @@ export class ClientInput {
   get longReadTarget(): Uint8Array | null {
     const { page, end, parser } = this;
     if (page === null || !parser.midRequest) return null;
-    // The last byte is left for another read, so that `maxmemory-clients` is checked before the request runs.
-    const room = Math.min(parser.wantedBytes - 1, page.byteLength) - end;
+    const room = Math.min(parser.wantedBytes, page.byteLength) - end;
     return room < MIN_BYTES ? null : Buffer.from(page, end, Math.min(room, LARGE_REQUEST_BYTES));
   }
 

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { encodeRequest } from '../../../protocol/request-writer.js';
 import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
 import { slowTest } from '../../helpers/slow.js';
@@ -34,6 +35,18 @@ t.test('the client with the largest buffer is evicted first', async (t) => {
   await large.closed();
   t.equal(evicted(), 1);
   t.match(await call('CLIENT', 'LIST'), /name=small /);
+});
+
+t.test('a request does not run if its last read exceeds the limit', async (t) => {
+  const { named, evicted, call, server } = await startWatched(t, '200000');
+  const id = Number(`${await (await named('client')).send(['CLIENT', 'ID'])}`.slice(1));
+  const { clients, turns } = server.engine;
+  const client = [...clients.values()].find((one) => one.id === id);
+  const request = encodeRequest(['SET', 'k', 'v'.repeat(200_000)]);
+  turns.receive(client, request, 10);
+  turns.receive(client, request, request.length, 10);
+  t.equal(evicted(), 1);
+  t.equal(await call('EXISTS', 'k'), 0);
 });
 
 t.test('a request just above the limit does not run, however fast it arrives', async (t) => {
