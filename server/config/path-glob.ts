@@ -1,6 +1,7 @@
 /** Finds files by pattern, like a shell: `*`, `?` and `[…]` match within one part of a path. */
 
 import { readdirSync } from 'node:fs';
+import { join, parse, sep } from 'node:path';
 
 /** Tests names against one part of a path, such as `*.conf`. Wildcards do not match a leading dot. */
 function partMatcher(part: string): (name: string) => boolean {
@@ -21,17 +22,19 @@ function entriesOf(folder: string): string[] {
   }
 }
 
-/** The paths that match a pattern, sorted; empty when there are none. */
+/** The paths that match a normalized pattern, sorted; empty when there are none. */
 export function expandGlob(pattern: string): string[] {
-  let found = [pattern.startsWith('/') ? '/' : ''];
-  for (const part of pattern.split('/').filter((one) => one !== '')) {
+  const { root } = parse(pattern);
+  let found = [root];
+  for (const part of pattern
+    .slice(root.length)
+    .split(sep)
+    .filter((one) => one !== '')) {
     const matches = partMatcher(part);
     const isPattern = /[*?[]/.test(part);
     found = found.flatMap((folder) => {
       const names = isPattern ? entriesOf(folder).filter(matches) : [part];
-      return names.map((name) =>
-        folder === '' || folder === '/' ? folder + name : `${folder}/${name}`,
-      );
+      return names.map((name) => join(folder, name));
     });
   }
   return found;
