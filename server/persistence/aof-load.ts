@@ -27,7 +27,8 @@ import { LoadFailure } from './loading.js';
 /** The command line that repairs an AOF. */
 export function repairCommand(directory: AofDirectory): string {
   const path = directory.pathOf(directory.manifestName);
-  const argument = /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const quoted = process.platform === 'win32' ? `"${path}"` : `'${path.replaceAll("'", "'\\''")}'`;
+  const argument = /^[\w./-]+$/.test(path) ? path : quoted;
   return `valkey-ts --check-aof --fix ${argument}`;
 }
 
