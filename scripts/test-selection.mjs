@@ -1,5 +1,5 @@
 // Selects whole test files by name, or by the helpers that they import, as the compiler resolves those imports.
-import { relative, resolve, sep } from 'node:path';
+import { isAbsolute, resolve, sep } from 'node:path';
 
 export const isSystem = (file) => file.endsWith('.system.test.ts');
 
@@ -42,12 +42,11 @@ export const needsOwnProcess = among([
 export async function importersOf(modules, files, root = 'tests') {
   const { build } = await import('esbuild');
   const isUnderRoot = ({ path, resolveDir }) =>
-    path.startsWith('.') && resolve(resolveDir, path).startsWith(resolve(root) + sep);
+    (path.startsWith('.') || isAbsolute(path)) &&
+    resolve(resolveDir, path).startsWith(resolve(root) + sep);
   const setup = ({ onResolve }) =>
     onResolve({ filter: /./ }, (args) => (isUnderRoot(args) ? undefined : { external: true }));
-  const contents = files
-    .map((file) => `import ${JSON.stringify(`./${relative('.', file)}`)};`)
-    .join('');
+  const contents = files.map((file) => `import ${JSON.stringify(resolve(file))};`).join('');
   const { metafile } = await build({
     stdin: { contents, resolveDir: '.' },
     plugins: [{ name: 'only-tests', setup }],

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { realpathSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { temporaryFolder } from './helpers/program.js';
@@ -8,7 +8,7 @@ const { importersOf } = await script('test-selection');
 const { treeSeedsIn } = await script('test-seed');
 
 t.test('a file is selected however it imports a helper', async (t) => {
-  const root = temporaryFolder(t);
+  const root = realpathSync(temporaryFolder(t));
   const sources = {
     helper: 'export const seed = 1;',
     direct: 'export { seed as other } from "./helper.js";',

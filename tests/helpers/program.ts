@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { endWithParent } from './end-with-parent.js';
+import { IS_WINDOWS } from './platform.js';
 import { freePort } from './ports.js';
 import { ask } from './wire.js';
 
@@ -61,6 +62,7 @@ export function programCommand(runtime = process.execPath, node: readonly string
   if (executable !== undefined && runtime === process.execPath && node.length === 0) {
     return ['/usr/bin/env', '-u', 'NODE_OPTIONS', 'PATH=', executable];
   }
+  if (IS_WINDOWS) return [runtime, ...node, MAIN];
   // tap sets NODE_OPTIONS for each process that a test starts, and would load 50 MB of its own into the program.
   return ['/usr/bin/env', '-u', 'NODE_OPTIONS', runtime, ...node, MAIN];
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { parseCreate, WIDEST_LIMITS } from '../../modules/search/index/create.js';
 import { schemaWords } from '../../modules/search/index/schema.js';
@@ -62,7 +63,7 @@ for (const [form, config] of Object.entries({
 })) {
   t.test(`fields named as keywords open from the files of 642347eb: ${form}`, async (t) => {
     const dir = folder(t);
-    cpSync(join(FIXTURES.pathname, form), dir, { recursive: true });
+    cpSync(join(fileURLToPath(FIXTURES), form), dir, { recursive: true });
     const { call } = await startWithSearch(t, {
       config: { ...config, dir },
       replays: false,

@@ -89,11 +89,12 @@ t.test(
     const dir = t.testdir({ 'users.acl': '# for reports\nuser eve on\n# the end\n' });
     const path = join(dir, 'users.acl');
     chmodSync(path, 0o600);
+    const { mode } = statSync(path);
     const { call } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
     await call('ACL', 'SETUSER', '', 'on');
     t.match(await refusalOf(call('ACL', 'SETUSER', 'eve', '+select|0\nuser x on')), /Syntax error/);
     await call('ACL', 'SAVE');
-    t.equal(statSync(path).mode & 0o777, 0o600);
+    t.equal(statSync(path).mode, mode);
     t.match(readFileSync(path, 'utf8'), /\n# for reports\nuser eve on [^\n]*\n# the end\n$/);
     await call('ACL', 'LOAD');
     t.strictSame(await call('ACL', 'USERS'), ['', 'default', 'eve']);

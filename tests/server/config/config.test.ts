@@ -1,15 +1,16 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import t from 'tap';
 import { Config } from '../../../server/config/config.js';
 import { ALL_NAMES, PARAMETERS } from '../../../server/config/parameters/table.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 
 t.test('config.values has a field of the right type for each parameter', async (t) => {
-  const { values } = new Config('/tmp');
+  const { values } = new Config(tmpdir());
   t.equal(values.maxmemory, 0);
   t.equal(values.activerehashing, true);
   t.equal(values.maxmemoryPolicy, 'noeviction');
-  t.equal(values.dir, '/tmp');
+  t.equal(values.dir, realpathSync(tmpdir()));
   t.strictSame(values.save, [
     { seconds: 3600, changes: 1 },
     { seconds: 300, changes: 100 },

@@ -11,6 +11,7 @@ import { createCluster, createSentinel, createServer, releaseAddresses } from 'v
 import { closing } from '../../helpers/closing.js';
 import { startDecoy } from '../../helpers/decoy.js';
 import { startServer } from '../../helpers/library.js';
+import { needsPosix } from '../../helpers/platform.js';
 import { freePort } from '../../helpers/ports.js';
 import { temporaryFolder } from '../../helpers/program.js';
 
@@ -111,13 +112,17 @@ t.test('the IP address that DNS gives for a claimed name leads to its server', a
   t.equal(connections(), 0);
 });
 
-t.test('the path of a Unix socket can be claimed', async (t) => {
-  const path = join(temporaryFolder(t), 'valkey.sock');
-  const server = await createServer({ listen: false, addresses: `unix://${path}` });
-  t.equal(await ping(net.connect(path)), '+PONG');
-  await server.close();
-  t.equal(await ping(net.connect({ path })), 'ECONNREFUSED');
-});
+t.test(
+  'the path of a Unix socket can be claimed',
+  needsPosix('Unix sockets in Node'),
+  async (t) => {
+    const path = join(temporaryFolder(t), 'valkey.sock');
+    const server = await createServer({ listen: false, addresses: `unix://${path}` });
+    t.equal(await ping(net.connect(path)), '+PONG');
+    await server.close();
+    t.equal(await ping(net.connect({ path })), 'ECONNREFUSED');
+  },
+);
 
 t.test('an address leads to the network while this process listens there', async (t) => {
   const port = await freePort();

@@ -5,6 +5,8 @@ import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { createServer, ManualClock } from 'valkey-ts';
 import { refusalOf, startServer } from '../../helpers/library.js';
+import { IS_WINDOWS } from '../../helpers/platform.js';
+import { until } from '../../helpers/until.js';
 
 /** Reads the next data. */
 async function nextReply(stream: NodeJS.ReadableStream): Promise<string> {
@@ -329,6 +331,8 @@ t.test('close resolves when the server has ended, while timers run', async (t) =
   const socket = connect(server.port, '127.0.0.1');
   await once(socket, 'connect');
   await Promise.all([server.close(), once(socket.resume(), 'close')]);
+  // Windows frees a closed handle only after it has reported the canceled operations.
+  if (IS_WINDOWS) await until(() => handles() === before);
   t.equal(handles(), before);
   let rang = false;
   setImmediate(() => {

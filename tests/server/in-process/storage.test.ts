@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { createCluster, createServer } from '../../../server/index.js';
+import { NEEDS_PROC, notUnderWine } from '../../helpers/platform.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { slowTest } from '../../helpers/slow.js';
 import { until } from '../../helpers/until.js';
@@ -147,10 +148,12 @@ t.test('stopped tells why, once for each start', async (t) => {
 t.test('a failed start has a code and a cause, and saves nothing', async (t) => {
   const { dir, open } = application(t);
   const first = await open(AOF);
-  await t.rejects(open(AOF), {
-    code: 'ERR_VALKEY_LOCKED',
-    message: /another server in this process/,
-  });
+  await t.test('locked files', notUnderWine('exclusive named pipes'), (t) =>
+    t.rejects(open(AOF), {
+      code: 'ERR_VALKEY_LOCKED',
+      message: NEEDS_PROC.skip ? /another process/ : /another server in this process/,
+    }),
+  );
   await first.close();
   writeFileSync(join(dir, 'dump.rdb'), 'damaged file');
   await t.rejects(open(RDB), {

@@ -8,6 +8,7 @@ import { createServer } from '../../../server/index.js';
 import { Rates } from '../../../server/metrics/rates.js';
 import { Stats } from '../../../server/metrics/stats.js';
 import { ThreadTime } from '../../../server/metrics/thread-time.js';
+import { NEEDS_PROC } from '../../helpers/platform.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -105,7 +106,7 @@ t.test('INFO and MEMORY STATS open no file, except one that stays open', async (
   );
 });
 
-t.test('INFO cpu shows the CPU time of the thread that runs commands', async (t) => {
+t.test('INFO cpu shows the CPU time of the thread that runs commands', NEEDS_PROC, async (t) => {
   const { call } = await startServer(t);
   const used = async () => Number(field(await call('INFO', 'cpu'), 'used_cpu_user_main_thread'));
   const before = await used();
@@ -115,12 +116,16 @@ t.test('INFO cpu shows the CPU time of the thread that runs commands', async (t)
   t.ok((await used()) > before);
 });
 
-t.test('The CPU time of a thread does not depend on earlier contents of its buffer', async (t) => {
-  const time = new ThreadTime();
-  t.teardown(() => time.close());
-  time.bytes.fill(')');
-  t.equal(Number.isNaN(time.read()?.user), false);
-});
+t.test(
+  'The CPU time of a thread does not depend on earlier contents of its buffer',
+  NEEDS_PROC,
+  async (t) => {
+    const time = new ThreadTime();
+    t.teardown(() => time.close());
+    time.bytes.fill(')');
+    t.equal(Number.isNaN(time.read()?.user), false);
+  },
+);
 
 t.test('INFO and MEMORY STATS do not visit every client', async (t) => {
   const { call, clock, port, server } = await startServer(t, { listen: true });

@@ -1,5 +1,5 @@
 /** Which append-only files a server starts from, and what it logs about the others. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ManualClock } from '../../../datatypes/clock.js';
@@ -12,6 +12,7 @@ import { importModules, loadModules } from '../../../server/modules/startup.js';
 import { LoadFailure } from '../../../server/persistence/loading.js';
 import { Server } from '../../../server/server.js';
 import { peek } from '../../helpers/contents.js';
+import { IS_WINDOWS } from '../../helpers/platform.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { startServer } from '../../helpers/server.js';
 import { slowTest } from '../../helpers/slow.js';
@@ -186,7 +187,8 @@ t.test('a truncated file that is not the last one stays as it is', async (t) => 
   const files = { '1.incr.aof': first, '2.incr.aof': requests('SET c 3') };
   const { hasStarted, log, pathOf } = await start(t, files);
   t.equal(hasStarted, false);
-  t.match(log, `run: valkey-ts --check-aof --fix ${pathOf('manifest')}`);
+  const manifest = realpathSync(pathOf('manifest'));
+  t.match(log, `run: valkey-ts --check-aof --fix ${IS_WINDOWS ? `"${manifest}"` : manifest}`);
   t.strictSame(readFileSync(pathOf('1.incr.aof')), first);
 });
 

@@ -3,6 +3,7 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { needsPosix } from '../../helpers/platform.js';
 import { freePort } from '../../helpers/ports.js';
 import { findReference } from '../../helpers/reference.js';
 import { startSentinel } from '../../helpers/sentinels.js';
@@ -150,31 +151,38 @@ slowTest('control characters cannot get into the configuration file', async (t) 
   t.notMatch(file, /evil/);
 });
 
-t.test('a script is told of events, and tried again when it asks for that', async (t) => {
-  const sentinel = await startSentinel(t, [
-    'sentinel deny-scripts-reconfig no',
-    'sentinel monitor mymaster 127.0.0.1 1 2',
-  ]);
-  const { call, directory } = sentinel;
-  const [script, notes] = [join(directory, 'notify.sh'), join(directory, 'notes')];
-  t.match(
-    String(await call('SENTINEL', 'SET', 'mymaster', 'notification-script', script)),
-    /non existing or non executable/,
-  );
-  writeFileSync(script, `#!/bin/sh\necho "$@" >> ${notes}\nexit 1\n`);
-  chmodSync(script, 0o755);
-  t.equal(await call('SENTINEL', 'SET', 'mymaster', 'notification-script', 'notify.sh'), 'OK');
-  await call('SENTINEL', 'DEBUG', 'script-retry-delay', '100');
-  await until(() => {
-    try {
-      return readFileSync(notes, 'utf8').split('\n').length > 3;
-    } catch {
-      return false;
-    }
-  });
-  t.match(readFileSync(notes, 'utf8'), /^\+set master mymaster 127\.0\.0\.1 1 notification-script/);
-  t.match(String(await call('SENTINEL', 'PENDING-SCRIPTS')), /notify\.sh/);
-});
+t.test(
+  'a script is told of events, and tried again when it asks for that',
+  needsPosix('/bin/sh'),
+  async (t) => {
+    const sentinel = await startSentinel(t, [
+      'sentinel deny-scripts-reconfig no',
+      'sentinel monitor mymaster 127.0.0.1 1 2',
+    ]);
+    const { call, directory } = sentinel;
+    const [script, notes] = [join(directory, 'notify.sh'), join(directory, 'notes')];
+    t.match(
+      String(await call('SENTINEL', 'SET', 'mymaster', 'notification-script', script)),
+      /non existing or non executable/,
+    );
+    writeFileSync(script, `#!/bin/sh\necho "$@" >> ${notes}\nexit 1\n`);
+    chmodSync(script, 0o755);
+    t.equal(await call('SENTINEL', 'SET', 'mymaster', 'notification-script', 'notify.sh'), 'OK');
+    await call('SENTINEL', 'DEBUG', 'script-retry-delay', '100');
+    await until(() => {
+      try {
+        return readFileSync(notes, 'utf8').split('\n').length > 3;
+      } catch {
+        return false;
+      }
+    });
+    t.match(
+      readFileSync(notes, 'utf8'),
+      /^\+set master mymaster 127\.0\.0\.1 1 notification-script/,
+    );
+    t.match(String(await call('SENTINEL', 'PENDING-SCRIPTS')), /notify\.sh/);
+  },
+);
 
 t.test('a client hears of events', async (t) => {
   const { call, wire } = await startSentinel(t, ['sentinel monitor mymaster 127.0.0.1 1 2']);

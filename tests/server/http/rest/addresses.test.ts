@@ -5,6 +5,7 @@ import t from 'tap';
 import { createServer } from '../../../../server/index.js';
 import { ServerForTests } from '../../../../server/testing/server-for-tests.js';
 import { closing } from '../../../helpers/closing.js';
+import { notUnderWine } from '../../../helpers/platform.js';
 import { freePort } from '../../../helpers/ports.js';
 
 const DATABASE = 'https://db.invalid';
@@ -23,7 +24,11 @@ for (const url of [DATABASE, 'http://db.invalid', 'https://db.invalid:8443']) {
     t.equal(await redis.get('name'), 'Ada');
     await redis.json.set('user', '$', { age: 36 });
     t.equal(await server.call('JSON.GET', 'user'), '{"age":36}');
-    await t.rejects(clientOf(server.rest.url).ping(), /WRONGPASS/, 'the port needs its token');
+    await t.test(
+      'the port needs its token',
+      notUnderWine('TCP keepalive before a connection'),
+      (t) => t.rejects(clientOf(server.rest.url).ping(), /WRONGPASS/),
+    );
   });
 }
 
