@@ -94,6 +94,8 @@ export function standardOutput(): LogOutput {
  */
 function openStandardOutput(): number {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
+  // Windows would look for /proc on the current drive.
+  if (process.platform === 'win32') return 1;
   try {
     // Writing to a file does not block, and a new file description would start at the file's beginning.
     if (fstatSync(1).isFile()) return 1;
