@@ -69,7 +69,8 @@ t.test('close() and restart() end an outage, and save nothing that a crash has l
   }
 });
 
-t.test('a server that cannot return says so, and keeps its data', async (t) => {
+const skip = process.platform !== 'linux' && 'only Linux lets a listener take a reserved port';
+t.test('a server that cannot return says so, and keeps its data', { skip }, async (t) => {
   const warnings = [];
   const server = await start(t, { data: { a: '1' }, onWarning: (text) => warnings.push(text) });
   await interrupt(t, server, 'RESTART', 10);
