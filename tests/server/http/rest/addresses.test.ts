@@ -8,6 +8,7 @@ import { closing } from '../../../helpers/closing.js';
 import { notUnderWine } from '../../../helpers/platform.js';
 import { freePort } from '../../../helpers/ports.js';
 
+const NEEDS_FETCH = notUnderWine('TCP keepalive before a connection');
 const DATABASE = 'https://db.invalid';
 
 async function start(t, options) {
@@ -24,10 +25,8 @@ for (const url of [DATABASE, 'http://db.invalid', 'https://db.invalid:8443']) {
     t.equal(await redis.get('name'), 'Ada');
     await redis.json.set('user', '$', { age: 36 });
     t.equal(await server.call('JSON.GET', 'user'), '{"age":36}');
-    await t.test(
-      'the port needs its token',
-      notUnderWine('TCP keepalive before a connection'),
-      (t) => t.rejects(clientOf(server.rest.url).ping(), /WRONGPASS/),
+    await t.test('the port needs its token', NEEDS_FETCH, (t) =>
+      t.rejects(clientOf(server.rest.url).ping(), /WRONGPASS/),
     );
   });
 }
@@ -55,15 +54,19 @@ t.test('listenAt needs the option rest', async (t) => {
   t.throws(() => server.listenAt(DATABASE), /^Cannot serve REST at db.invalid: the option rest/);
 });
 
-t.test('after the last test REST stays, until another server needs its port', async (t) => {
-  const rest = { port: await freePort(), token: 'of-production' };
-  const tests = new ServerForTests({ listen: false, addresses: DATABASE, rest, data: { n: 1 } });
-  await tests.begin();
-  tests.leave();
-  t.equal(await clientOf().incr('n'), 2);
-  t.equal(await clientOf(tests.server.rest.url).incr('n'), 3);
-  const next = await start(t, { addresses: DATABASE, rest });
-  t.equal(await clientOf().incr('n'), 1);
-  t.equal(await clientOf(next.rest.url).incr('n'), 2);
-  await tests.close();
-});
+t.test(
+  'after the last test REST stays, until another server needs its port',
+  NEEDS_FETCH,
+  async (t) => {
+    const rest = { port: await freePort(), token: 'of-production' };
+    const tests = new ServerForTests({ listen: false, addresses: DATABASE, rest, data: { n: 1 } });
+    await tests.begin();
+    tests.leave();
+    t.equal(await clientOf().incr('n'), 2);
+    t.equal(await clientOf(tests.server.rest.url).incr('n'), 3);
+    const next = await start(t, { addresses: DATABASE, rest });
+    t.equal(await clientOf().incr('n'), 1);
+    t.equal(await clientOf(next.rest.url).incr('n'), 2);
+    await tests.close();
+  },
+);
