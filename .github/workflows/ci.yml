@@ -54,4 +54,9 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: npm start -- --version
-      - run: npm run test:file -- tests/server/in-process tests/server/testing
+      - if: runner.os == 'Linux'
+        run: npm run test:file -- tests/server/in-process tests/server/testing
+      # Only the quick tier is portable.
+      - if: runner.os != 'Linux'
+        shell: bash
+        run: git ls-files 'tests/server/in-process/*.test.ts' 'tests/server/testing/*.test.ts' ':!*.system.test.ts' | xargs node scripts/test.mjs
