@@ -34,6 +34,7 @@ for (const file of files) {
   while (teardowns.length > 0) await teardowns.pop()();
   t.comment(`CPU seconds: ${(cpuSeconds() - before).toFixed(2)}`);
   t.comment('end of file');
-  // Lets the output drain, in case the next file blocks the event loop.
+  // tap holds comments back until the next result, so a hang in the next file would be blamed on this one.
+  t.parser.emitResult();
   await setImmediate();
 }
