@@ -4,6 +4,7 @@
  * The file stays open: opening it takes longer than reading it, and some clients call INFO whenever they connect.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
+import { codeOf } from '../../protocol/thrown.js';
 import { Sampled } from './sampled.js';
 
 /** The kernel counts in units of 10 ms. */
@@ -21,9 +22,11 @@ export class ThreadTime {
   /** The CPU time of the calling thread since it started; null when the system has no file for it. */
   readonly usage = new Sampled(() => this.read());
   private file: number | null = null;
+  private isMissing = false;
   private readonly bytes = Buffer.allocUnsafe(MAX_BYTES);
 
   private read(): ThreadUsage | null {
+    if (this.isMissing) return null;
     try {
       this.file ??= openSync('/proc/thread-self/stat', 'r');
       const length = readSync(this.file, this.bytes, 0, MAX_BYTES, 0);
@@ -31,7 +34,8 @@ export class ThreadTime {
       const start = this.bytes.lastIndexOf(')', length - 1) + 2;
       const fields = this.bytes.toString('latin1', start, length).split(' ', 13);
       return { user: Number(fields[11]) * TICK_USEC, system: Number(fields[12]) * TICK_USEC };
-    } catch {
+    } catch (error) {
+      this.isMissing = codeOf(error) === 'ENOENT';
       return null;
     }
   }

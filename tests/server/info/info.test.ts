@@ -99,11 +99,7 @@ t.test('INFO and MEMORY STATS open no file, except one that stays open', async (
   t.ok((await callsOf(opening, info)) <= 1);
   t.equal(await callsOf(opening, info), 0);
   t.equal(await callsOf(opening, () => call('MEMORY', 'STATS')), 0);
-  t.equal(
-    await callsOf(opening, async () => fs.openSync('/dev/null', 'r')),
-    1,
-    'calls are counted',
-  );
+  t.equal(await callsOf(opening, async () => fs.openSync(os.devNull, 'r')), 1, 'calls are counted');
 });
 
 t.test('INFO cpu shows the CPU time of the thread that runs commands', NEEDS_PROC, async (t) => {
@@ -126,6 +122,15 @@ t.test(
     t.equal(Number.isNaN(time.read()?.user), false);
   },
 );
+
+t.test('A missing file for the CPU time of a thread is looked for once', async (t) => {
+  const time = new ThreadTime();
+  const { restore } = t.capture(fs, 'openSync', () => fs.statSync('missing'));
+  const calls = await callsOf([[fs, 'openSync']], async () => [time.read(), time.read()]);
+  restore();
+  syncBuiltinESMExports();
+  t.equal(calls, 1);
+});
 
 t.test('INFO and MEMORY STATS do not visit every client', async (t) => {
   const { call, clock, port, server } = await startServer(t, { listen: true });
