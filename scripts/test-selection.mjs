@@ -19,10 +19,11 @@ export const isFullRunOnly = among([
   'server/keyspace/resident-memory',
 ]);
 
-/** These system files measure their own memory, or leave globals changed. */
+/** These system files measure their own memory, use much of it, or leave globals changed. */
 export const needsOwnProcess = among([
   'datatypes/full-heap',
   'datatypes/out-of-memory',
+  'differential/everything',
   'docs/snippets',
   'modules/search-heap',
   'persistence/large-keys',
