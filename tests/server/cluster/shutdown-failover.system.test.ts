@@ -12,9 +12,10 @@ t.test('SHUTDOWN FAILOVER passes over a replica with cluster-replica-no-failover
   await addReplica(primary, unwilling);
   await addReplica(primary, willing);
   await untilReply(() => primary.ask('CLUSTER NODES'), /nofailover/);
-  await untilReply(() => primary.ask('CLUSTER NODES'), new RegExp(`${willing.id} \\S+ slave`));
   await primary.ask('SET k v');
   await untilReply(() => primary.ask('WAIT 2 100'), /:2/);
+  // Until it has synced, this replica announces `nofailover` too.
+  await untilReply(() => primary.ask('CLUSTER NODES'), new RegExp(`${willing.id} \\S+ slave `));
   primary.ask('SHUTDOWN FAILOVER').catch(() => {});
   await untilReply(async () => primary.log(), /auto failover/);
   t.match(primary.log(), `Perform auto failover to replica ${willing.id}`);
