@@ -170,7 +170,7 @@ slowTest(`path hashes and their copies agree with a model, SEED=${SEED}`, async 
     if (JSON.stringify(found) !== JSON.stringify(expected)) differences.push(what);
   };
   let mostPaths = 0;
-  for (let step = 0; step < runSize(2500, 5000, 15_000) && differences.length === 0; step++) {
+  for (let step = 0; step < runSize(5000, 5000, 15_000) && differences.length === 0; step++) {
     const key = oneOf(random, ['a', 'b']);
     const model = models.get(key);
     const path = pathName();
