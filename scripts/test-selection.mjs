@@ -19,7 +19,7 @@ export const isFullRunOnly = among([
   'server/keyspace/resident-memory',
 ]);
 
-/** These system files measure their own memory, use much of it, or leave globals changed. */
+/** These system files measure their whole process, use much memory, or leave globals changed. */
 export const needsOwnProcess = among([
   'datatypes/full-heap',
   'datatypes/out-of-memory',
@@ -33,6 +33,7 @@ export const needsOwnProcess = among([
   'server/keyspace/memory',
   'server/keyspace/used-memory',
   'server/log/log',
+  'server/many-names',
   'server/scripting/hostile-scripts',
   'server/slow-receivers',
   'server/soak',
