@@ -15,7 +15,7 @@ import t from 'tap';
 import { noOpenssl, openssl } from '../helpers/certificates.js';
 import { closing } from '../helpers/closing.js';
 import { get } from '../helpers/http.js';
-import { IS_FULL_RUN } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY } from '../helpers/long-run.js';
 import { ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { killAtTeardown, temporaryFolder } from '../helpers/program.js';
@@ -24,7 +24,7 @@ import { connectSecure } from '../helpers/tls-server.js';
 import { until } from '../helpers/until.js';
 import { connect } from '../helpers/wire.js';
 
-/** The tests of the program that run again with the executable. Only the full run has more than the first two. */
+/** The tests of the program that run again with the executable. */
 const PROGRAM_TESTS = [
   'server/program/main',
   'server/program/exec-programs',
@@ -154,8 +154,8 @@ t.test('Its exec command redirects the connections of Node', { skip }, async (t)
   t.strictSame({ code, stdout }, { code: 0, stdout: '+PONG\n' });
 });
 
-for (const name of IS_FULL_RUN ? PROGRAM_TESTS : PROGRAM_TESTS.slice(0, 2)) {
-  t.test(`The tests of ${name} pass with it`, { skip }, async (t) => {
+for (const name of PROGRAM_TESTS) {
+  t.test(`The tests of ${name} pass with it`, { skip: FULL_RUN_ONLY.skip || skip }, async (t) => {
     const variables = ['TAP_TIMEOUT=600', `VALKEY_TS_EXECUTABLE=${executable}`];
     const output = run(
       ROOT,
