@@ -50,8 +50,8 @@ const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
 let treeSeed = process.env.TREE_SEED || undefined;
 /** As `IS_SEARCH` in tests/helpers/long-run.ts. */
 const isSearch = isFull || seeds !== null || (isLong && treeSeed !== undefined);
-/** Most files wait for other processes or for timers part of the time. */
-const JOBS = Number(process.env.JOBS ?? availableParallelism() + 1);
+/** Most files wait for other processes or for timers part of the time, above all at the long run's usual sizes. */
+const JOBS = Number(process.env.JOBS ?? availableParallelism() + (isLong && !isSearch ? 3 : 1));
 /** test-process.mjs prints this before the name of each test. */
 const STARTING = '# starting: ';
 const MAX_FAILURE_LINES = 150;
