@@ -242,6 +242,28 @@ for (const [load, appendonly, needsSave] of [
   );
 }
 
+slowTest('a replica is elected if its primary dies while it loads its first sync', async (t) => {
+  const scene = new Scene(t);
+  const [primary, , , replica] = await scene.cluster(3, 4, {
+    'cluster-node-timeout': '1000',
+    'key-load-delay': '5000',
+    'loading-process-events-interval-bytes': '1024',
+  });
+  replica.kill();
+  await ask(
+    primary,
+    ...Array.from({ length: 200 }, (_, i) => `set {b}${i} long-enough`),
+    'debug change-repl-id',
+  );
+  await scene.start(replica);
+  await scene.until(() => replica.server.context.dataset.isLoading);
+  primary.kill();
+  // A real socket is reset even while it is paused, unlike one of the in-process network.
+  replica.server.primaryLink.socket.destroy();
+  await scene.until(() => !replica.isReplica, 50);
+  t.equal(await ask(replica, 'dbsize'), 200);
+});
+
 t.test('a replica that evicts stays fit when a write meets an evicted key', async (t) => {
   const scene = new Scene(t);
   const primary = await scene.server();

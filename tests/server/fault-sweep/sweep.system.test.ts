@@ -11,6 +11,8 @@ const { SWEEP } = process.env;
 const ONCE_FAILED = readFileSync('tests/server/fault-sweep/once-failed.txt', 'utf8')
   .trim()
   .split(/\r?\n/);
+/** The runner's time limit applies to each test. */
+const RUNS_PER_TEST = 500;
 const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
@@ -35,13 +37,16 @@ t.test('the runs that once failed still exist', async (t) => {
   );
 });
 
-t.test(`${runs.length} of ${RUNS.length} runs`, async (t) => {
-  t.not(runs.length, 0);
-  const judge = (outcome: Outcome) => {
-    const { findings, log, run } = outcome;
-    if (runs.length === 1) for (const line of log) t.comment(line);
-    const wrong = findings.filter((finding) => exceptionFor(outcome, finding) === undefined);
-    t.strictSame(wrong.slice(0, SHOWN_FINDINGS), [], `SWEEP='${run.name}'`);
-  };
-  await runInThreads(new URL('./worker.js', import.meta.url), (i) => runs[i], runs.length, judge);
-});
+for (let first = 0; first === 0 || first < runs.length; first += RUNS_PER_TEST) {
+  const some = runs.slice(first, first + RUNS_PER_TEST);
+  t.test(`runs ${first + 1} to ${first + some.length} of ${runs.length}`, async (t) => {
+    t.not(some.length, 0);
+    const judge = (outcome: Outcome) => {
+      const { findings, log, run } = outcome;
+      if (runs.length === 1) for (const line of log) t.comment(line);
+      const wrong = findings.filter((finding) => exceptionFor(outcome, finding) === undefined);
+      t.strictSame(wrong.slice(0, SHOWN_FINDINGS), [], `SWEEP='${run.name}'`);
+    };
+    await runInThreads(new URL('./worker.js', import.meta.url), (i) => some[i], some.length, judge);
+  });
+}
