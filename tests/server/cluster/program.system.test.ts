@@ -128,7 +128,7 @@ t.test('A replica that starts again goes on where it was', async (t) => {
 });
 
 t.test(
-  'A primary that starts takes the free slots of its keys, and deletes keys of others',
+  'A primary that starts keeps the keys of free slots unclaimed, and deletes keys of others',
   async (t) => {
     const dir = temporaryFolder(t);
     const alone = await startNode(t, { dir, 'cluster-enabled': 'no' });
@@ -142,7 +142,7 @@ t.test(
     writeFileSync(join(dir, 'nodes.conf'), `${lines.join('\n')}\n`);
     const node = await startNode(t, { dir });
     t.equal(await node.ask('KEYS *'), '*1\r\n$1\r\na\r\n');
-    t.match(await node.ask('CLUSTER NODES'), /myself,master .* connected 15495\n/);
+    t.match(await node.ask('CLUSTER NODES'), /myself,master .* connected\n/);
   },
 );
 
