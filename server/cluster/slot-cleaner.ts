@@ -71,7 +71,7 @@ export class SlotCleaner {
 
   private slice(durationMs = SLICE_MS): void {
     const { clock, dataset, isReplica, keyspace } = this.context;
-    if (this.isPaused() || dataset.isLoading || dataset.phase === 'stopping') {
+    if (this.isPaused() || dataset.isLoading) {
       keyspace.schedule(PAUSE_CHECK_MS, () => this.slice());
       return;
     }
