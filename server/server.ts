@@ -329,6 +329,7 @@ export class Server {
     this.sentinel?.stop();
     this.slotMigrations?.stop();
     this.cluster?.bus.stop();
+    this.cluster?.cleaner.stop();
     this.primaryLink.stop();
     this.aof.stop();
     this.rdbSave.stop();

@@ -4,6 +4,7 @@
  * Until then they are hidden. If such a slot comes back before all its keys are deleted, the rest is deleted at once.
  */
 
+import type { Timer } from '../../datatypes/clock.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { SLICE_MS, scheduleSlice } from '../../datatypes/keyspace/slices.js';
 import { countKeysInSlot, visitKeysInSlot } from '../../datatypes/keyspace/slot-keys.js';
@@ -28,6 +29,7 @@ export class SlotCleaner {
   private readonly jobs: Job[] = [];
   /** The slot and database whose keys were last deleted, if it still has some. */
   private begun: { readonly slot: number; readonly database: Database } | null = null;
+  private timer: Timer | null = null;
 
   /** @param isPaused - Whether writes are paused. Then no key is deleted: a failover waits for the stream to stand still. */
   constructor(context: ServerContext, isPaused: () => boolean) {
@@ -69,10 +71,15 @@ export class SlotCleaner {
     return true;
   }
 
+  /** Remaining keys stay hidden. @internal */
+  stop(): void {
+    this.timer?.cancel();
+  }
+
   private slice(durationMs = SLICE_MS): void {
     const { clock, dataset, isReplica, keyspace } = this.context;
     if (this.isPaused() || dataset.isLoading) {
-      keyspace.schedule(PAUSE_CHECK_MS, () => this.slice());
+      this.timer = keyspace.schedule(PAUSE_CHECK_MS, () => this.slice());
       return;
     }
     const untilMs = clock.elapsedMs() + durationMs;
@@ -89,7 +96,8 @@ export class SlotCleaner {
         this.finish(job.slots, slot);
       }
     }
-    if (this.jobs.length > 0) scheduleSlice(keyspace, TIME_SHARE, (ms) => this.slice(ms));
+    if (this.jobs.length > 0)
+      this.timer = scheduleSlice(keyspace, TIME_SHARE, (ms) => this.slice(ms));
   }
 
   private finish(slots: Set<number>, slot: number): void {

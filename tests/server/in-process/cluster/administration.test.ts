@@ -67,6 +67,17 @@ slowTest('Keys that are imported stay, even if their slot was still being emptie
   t.strictSame(await first.call('KEYS', '*'), ['a']);
 });
 
+t.test('A node that closes during a pause leaves no timer for its pending cleanup', async (t) => {
+  const { clock, cluster, first, second } = await startTwo(t);
+  await leaveKeys(first, second, 1);
+  await first.call('CLIENT', 'PAUSE', 60_000, 'WRITE');
+  clusterOf(first).cleaner.clean([SLOT_OF_A]);
+  await cluster.close();
+  const timers = t.capture(clock, 'after', clock.after);
+  await clock.advance(100);
+  t.equal(timers().length, 0);
+});
+
 slowTest('Keys that are being deleted are no reason to refuse CLUSTER RESET', async (t) => {
   const { clock, first, second } = await startTwo(t);
   await leaveKeys(first, second, 12_000);
