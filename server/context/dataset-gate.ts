@@ -81,6 +81,16 @@ export class DatasetGate {
     return this.load === 'async';
   }
 
+  /** False during a blocking load, and after a full sync that failed. @internal */
+  get hasAllData(): boolean {
+    return !this.isLoading && !this.isDropped;
+  }
+
+  /** Whether a snapshot that is taken now may replace the files. @internal */
+  get isSavable(): boolean {
+    return this.hasAllData && !this.isAsyncLoading && !this.context.effects.isMidTransaction;
+  }
+
   /** Whether the server serves, and no execution unit is halfway. */
   get isSettled(): boolean {
     return this.phase === 'serving' && !this.context.effects.isMidTransaction;
@@ -119,9 +129,8 @@ export class DatasetGate {
 
   /** Begins the snapshot of the admitted job, or the final save. It is written in slices. */
   snapshot(parts: SnapshotParts, events: RunEvents): SnapshotRun {
-    const { clock, effects, keyspace, stats } = this.context;
-    const isWhole = this.isStarted && this.load === null && !effects.isMidTransaction;
-    this.require(isWhole && !this.isDropped, 'take a snapshot');
+    const { clock, keyspace, stats } = this.context;
+    this.require(this.isSavable, 'take a snapshot');
     return new SnapshotRun({
       ...events,
       snapshot: new Snapshot(parts, true),

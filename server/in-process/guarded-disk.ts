@@ -14,7 +14,7 @@ export class GuardedDisk extends SystemDisk {
   /** For each watched path, the versions that this server has loaded or written. A rename in progress adds a second. */
   private readonly known = new Map<string, readonly string[]>();
   /** The path of `watchSaves`, and the version that this server last saved there. */
-  private readonly saved: { path: string; version?: string } = { path: '' };
+  private readonly saved: { path: string; version: string | null } = { path: '', version: null };
   private readonly copies: string[] = [];
   private readonly warn: (message: string) => void;
 
@@ -39,11 +39,12 @@ export class GuardedDisk extends SystemDisk {
     this.saved.path = path;
   }
 
-  /** Whether that file is one that this server has saved. @param warns - If it was, and no longer is. */
-  hasOwnSave(warns: boolean): boolean {
+  /** Whether that file is one that this server has saved. Warns once if it was, and no longer is. */
+  hasOwnSave(): boolean {
     const { path, version } = this.saved;
     if (version === versionOf(path)) return true;
-    if (warns && version !== undefined)
+    this.saved.version = null;
+    if (version !== null)
       this.warn(
         `The server starts empty, because ${path} was replaced or removed since it was saved. Set dir and save to give each server its own files.`,
       );

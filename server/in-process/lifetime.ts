@@ -182,7 +182,7 @@ export class Lifetime {
     if (isCrash) run.storage.endRestart(false);
     await stopped;
     if (isCrash) {
-      const facts = this.restartFacts(false);
+      const facts = this.restartFacts();
       this.warnings.warning(crashWarning(run.engine, restartSource('files', facts), facts));
     }
     const reserved = owner.ports.bound
@@ -232,7 +232,7 @@ export class Lifetime {
    */
   async startAnew(kept: KeptData = 'none', restoreRole = () => {}): Promise<void> {
     const { lastClose, owner, run: previous } = this;
-    const source = restartSource(kept, this.restartFacts(true));
+    const source = restartSource(kept, this.restartFacts());
     let fallback: EngineRun | null = previous;
     this.isRestarting = true;
     try {
@@ -262,10 +262,9 @@ export class Lifetime {
     }
   }
 
-  /** @param warns - Whether to warn if another server has replaced the RDB file. */
-  private restartFacts(warns: boolean): RestartFacts {
+  private restartFacts(): RestartFacts {
     const { disk, hasFiles, run, setup } = this;
-    const ownsRdb = () => (hasFiles && !setup.sharesDir) || disk.hasOwnSave(warns);
+    const ownsRdb = () => (hasFiles && !setup.sharesDir) || disk.hasOwnSave();
     return { ...factsOf(run.engine, setup.plan.config.values), ownsRdb };
   }
 

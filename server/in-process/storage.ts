@@ -59,7 +59,7 @@ export class Storage {
   completeAof(): void {
     const { aof, context, turns } = this.engine;
     const isPending = aof.state === 'waiting' || aof.lacksChanges;
-    if (isPending && this.isWhole && context.dataset.isSettled && !turns.isServing)
+    if (isPending && context.dataset.isSavable && context.dataset.isSettled && !turns.isServing)
       aof.rewriteFromMemory();
   }
 
@@ -107,7 +107,7 @@ export class Storage {
     const { context, rdbSave } = this.engine;
     const isWanted = saves && this.awaitsRestart && context.config.values.save.length > 0;
     this.awaitsRestart = false;
-    if (!isWanted || !this.isWhole || this.yieldsFile()) return;
+    if (!isWanted || !context.dataset.isSavable || this.yieldsFile()) return;
     const isSaved = rdbSave.save();
     // That releases the lock of the file again.
     rdbSave.stop();
@@ -116,16 +116,10 @@ export class Storage {
     throw failure('ERR_VALKEY_SAVE', message, rdbSave.lastFailure);
   }
 
-  private get isWhole(): boolean {
-    const { dataset, effects } = this.engine.context;
-    const isPartial = dataset.isLoading || dataset.isAsyncLoading || dataset.isDropped;
-    return !isPartial && !effects.isMidTransaction;
-  }
-
   private readonly saveAtExit = (): void => {
     const { aof, context, rdbSave } = this.engine;
     const { config, dataset, effects } = context;
-    if (!this.isWhole || !this.mustSave) return;
+    if (!dataset.isSavable || !this.mustSave) return;
     rdbSave.removeUnfinished();
     // Nothing asynchronous runs any more, such as `process.emitWarning`.
     if (this.warnings.output === null)

@@ -11,16 +11,15 @@ import { Snapshot } from './snapshot.js';
 export function factsOf(previous: Server, startup: ConfigValues): Omit<RestartFacts, 'ownsRdb'> {
   const isCurrent = previous.aof.isCurrent && previous.context.config.values.dir === startup.dir;
   const aof = isCurrent ? 'current' : 'stale';
-  return { aof: startup.appendonly ? aof : 'none', isMemoryWhole: isWhole(previous) };
-}
-
-function isWhole({ context: { dataset } }: Server): boolean {
-  return !dataset.isLoading && !dataset.isDropped;
+  return {
+    aof: startup.appendonly ? aof : 'none',
+    isMemoryWhole: previous.context.dataset.hasAllData,
+  };
 }
 
 /** Call it before `next` loads anything: a replica keeps expired keys, and the position that its files record. @internal */
 export function inheritRole(next: Server, previous: Server, kept: KeptData): void {
-  const hasSameData = kept === 'all' && isWhole(previous);
+  const hasSameData = kept === 'all' && previous.context.dataset.hasAllData;
   next.missingData.inherit(previous.missingData, hasSameData);
   if (hasSameData)
     next.primaryLink.handshake.downSinceMs = previous.primaryLink.handshake.downSinceMs;
