@@ -13,7 +13,8 @@
  * 3. Keys are deleted only when their slot has another owner, never because it has none.
  * 4. A packet that predates its sender's known epoch changes no slot (`isStale`).
  * 5. An imported slot is kept against its former shard, whatever the epochs, until that shard stops claiming it. The
- *    importer raises its own epoch above that shard's (`secureImportedSlots`).
+ *    importer raises its own epoch above that shard's (`secureImportedSlots`). nodes.conf does not record imports, so
+ *    after the importer restarts, only that epoch protects the slot.
  * 6. A primary supports one successor for a slot at a time. While it has granted slots to a target, it neither reports its
  *    final offset to its replica nor votes for it. While that replica's failover runs, it grants none (`isBeingReplaced`).
  */
