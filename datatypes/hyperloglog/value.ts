@@ -7,7 +7,7 @@
  *   bytes 8-15   the cached estimate, lowest byte first; its highest bit is set when registers have changed since
  *   then         the registers
  */
-import { equalBytes } from '../../protocol/bytes/bytes.js';
+import { equalBytes } from '../../protocol/bytes/compare.js';
 import { moveBytes } from '../../protocol/bytes/native-copy.js';
 import { INVALID_HYPERLOGLOG, NOT_A_HYPERLOGLOG } from '../../protocol/refusals/strings.js';
 import { widenString } from '../bitmap/value.js';

@@ -1,5 +1,5 @@
 /** RENAME, RENAMENX, COPY and MOVE. */
-import { equalBytes } from '../../protocol/bytes/bytes.js';
+import { equalBytes } from '../../protocol/bytes/compare.js';
 import { DB_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { SAME_OBJECT } from '../../protocol/refusals/keys.js';
 import { integer, key, keyArg, word } from '../../protocol/spec.js';

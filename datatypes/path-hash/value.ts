@@ -7,6 +7,8 @@
  * Valkey has a radix tree. In a sorted index, too, the paths with a prefix are neighbours, and each stored prefix of a
  * query is found by a binary search.
  */
+
+import { commonPrefixLength } from '../../protocol/bytes/compare.js';
 import { NONE } from '../store/arena.js';
 import { Collection, type CollectionMemory, filled } from '../store/collection.js';
 import { NameIndex } from '../store/records/name-index.js';
@@ -20,9 +22,7 @@ export const NO_PREFIX = new Uint8Array(0);
 
 /** The length of the prefix that two names have in common. */
 function commonLength(one: Uint8Array, other: Uint8Array): number {
-  let length = 0;
-  while (length < one.length && one[length] === other[length]) length++;
-  return length;
+  return commonPrefixLength(one, 0, other, 0, Math.min(one.length, other.length));
 }
 
 export function startsWith(name: Uint8Array, prefix: Uint8Array): boolean {

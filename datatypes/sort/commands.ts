@@ -6,7 +6,7 @@
  */
 
 import { fewNumbers } from '../../protocol/bytes/byte-views.js';
-import { compareBytes } from '../../protocol/bytes/bytes.js';
+import { commonPrefixLength, compareBytes } from '../../protocol/bytes/compare.js';
 import { parseDouble } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
 import {
@@ -389,9 +389,7 @@ function sharedBytes(strings: ByteStrings, missing: Uint8Array): number {
     if (missing[i] === 1) continue;
     const own = strings.start(i);
     const most = Math.min(shared, strings.end(i) - own);
-    let same = 0;
-    while (same < most && bytes[own + same] === bytes[start + same]) same++;
-    shared = same;
+    shared = commonPrefixLength(bytes, own, bytes, start, most);
   }
   return shared;
 }

@@ -3,7 +3,7 @@
  * changes may move it.
  */
 import { fewBytes } from '../../protocol/bytes/byte-views.js';
-import { compareBytes } from '../../protocol/bytes/bytes.js';
+import { compareBytes } from '../../protocol/bytes/compare.js';
 import {
   MAX_DOUBLE,
   parseDouble,

@@ -1,5 +1,6 @@
 /** Reads ranges by score, by member (BYLEX) and by rank, and finds the ranks of their members. */
-import { compareBytes, equalsIgnoreCase, toLatin1, untilZero } from '../../protocol/bytes/bytes.js';
+import { equalsIgnoreCase, toLatin1, untilZero } from '../../protocol/bytes/bytes.js';
+import { compareBytes } from '../../protocol/bytes/compare.js';
 import { formatDouble, parseHexadecimal, parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
 import type { Call } from '../command/call.js';

@@ -18,7 +18,8 @@
  * The Dict does not know what its elements are, only where each has its key. It neither retains nor releases them, but
  * for those in segments that a `FrozenDict` shares: see there.
  */
-import { ByteViews, equalWords } from '../../protocol/bytes/byte-views.js';
+import { ByteViews } from '../../protocol/bytes/byte-views.js';
+import { equalBytes, equalWords, NATIVE_COMPARE_BYTES } from '../../protocol/bytes/compare.js';
 import type { Random } from '../random.js';
 import { type Arena, NONE, type Ref } from './arena.js';
 import {
@@ -174,6 +175,8 @@ export class Dict extends DictDirectory {
     const length = end - start;
     if (this.arena.words[page]![(granule << 2) + this.lengthWord] !== length) return false;
     const from = (granule << 4) + this.keyOffset;
+    if (length >= NATIVE_COMPARE_BYTES)
+      return equalBytes(this.arena.bytes[page]!, from, from + length, bytes, start, end);
     return equalWords(this.arena.views[page]!, from, this.views.of(bytes), start, length);
   }
 

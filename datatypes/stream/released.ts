@@ -2,7 +2,8 @@
  * Pending entries that belong to no consumer: Redis has them after XNACK, and Valkey's formats do not. So they are
  * stored as those of a consumer with a reserved name, last delivered at time 0, from which any claim takes them at once.
  */
-import { equalBytes, latin1 } from '../../protocol/bytes/bytes.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
+import { equalBytes } from '../../protocol/bytes/compare.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Consumer } from './consumers.js';
 import type { ConsumerGroup } from './group.js';

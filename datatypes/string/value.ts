@@ -1,5 +1,5 @@
 /** Functions that the string commands share: type checks, replies and setting a key to an argument. */
-import { equalBytes } from '../../protocol/bytes/bytes.js';
+import { equalBytes } from '../../protocol/bytes/compare.js';
 import { WRONG_TYPE } from '../../protocol/refusals/common.js';
 import { STRING_TOO_LONG } from '../../protocol/refusals/strings.js';
 import { type Call, EventClass } from '../command/call.js';

@@ -142,34 +142,3 @@ export function copyWords(
   for (; i < last; i += 4) to.setInt32(toAt + i, from.getInt32(fromAt + i, true), true);
   to.setInt32(toAt + last, from.getInt32(fromAt + last, true), true);
 }
-
-/** Whether two ranges of `length` bytes are equal. */
-export function equalWords(
-  one: DataView,
-  at: number,
-  other: DataView,
-  otherAt: number,
-  length: number,
-): boolean {
-  if (length < 4) {
-    for (let i = 0; i < length; i++) {
-      if (one.getUint8(at + i) !== other.getUint8(otherAt + i)) return false;
-    }
-    return true;
-  }
-  let i = 0;
-  // Four words per iteration, because the counter and the branch take most of its time.
-  for (const whole = length - 15; i < whole; i += 16) {
-    const difference =
-      (one.getInt32(at + i, true) ^ other.getInt32(otherAt + i, true)) |
-      (one.getInt32(at + i + 4, true) ^ other.getInt32(otherAt + i + 4, true)) |
-      (one.getInt32(at + i + 8, true) ^ other.getInt32(otherAt + i + 8, true)) |
-      (one.getInt32(at + i + 12, true) ^ other.getInt32(otherAt + i + 12, true));
-    if (difference !== 0) return false;
-  }
-  const last = length - 4;
-  for (; i < last; i += 4) {
-    if (one.getInt32(at + i, true) !== other.getInt32(otherAt + i, true)) return false;
-  }
-  return one.getInt32(at + last, true) === other.getInt32(otherAt + last, true);
-}

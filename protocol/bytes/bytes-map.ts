@@ -4,7 +4,8 @@
  * Keys of equal hash form a chain, usually of a few. When keys are chosen to collide, those beyond the longest chain
  * go into a map by text, so that lookups stay fast.
  */
-import { equalBytes, toLatin1 } from './bytes.js';
+import { toLatin1 } from './bytes.js';
+import { equalBytes } from './compare.js';
 import { NameMap } from './name-map.js';
 
 /** Hashes `bytes[start, end)`. For keys that clients choose, it must use a secret seed. */

@@ -1,38 +1,6 @@
-/** Byte ranges: comparing, and matching globs. A range is given as an array and two offsets, so nothing is copied. */
+/** Byte ranges: converting to text, and matching globs. A range is given as an array and two offsets, so nothing is copied. */
 
-/** Whether two ranges contain the same bytes. */
-export function equalBytes(
-  a: Uint8Array,
-  aStart: number,
-  aEnd: number,
-  b: Uint8Array,
-  bStart: number,
-  bEnd: number,
-): boolean {
-  const length = aEnd - aStart;
-  if (length !== bEnd - bStart) return false;
-  for (let i = 0; i < length; i++) if (a[aStart + i] !== b[bStart + i]) return false;
-  return true;
-}
-
-/** Compares as memcmp does, then by length. The result is negative, zero or positive. */
-export function compareBytes(
-  a: Uint8Array,
-  aStart: number,
-  aEnd: number,
-  b: Uint8Array,
-  bStart: number,
-  bEnd: number,
-): number {
-  const aLength = aEnd - aStart;
-  const bLength = bEnd - bStart;
-  const shared = Math.min(aLength, bLength);
-  for (let i = 0; i < shared; i++) {
-    const difference = (a[aStart + i] as number) - (b[bStart + i] as number);
-    if (difference !== 0) return difference;
-  }
-  return aLength - bLength;
-}
+import { equalBytes } from './compare.js';
 
 /** An ASCII letter in lower case; any other byte as it is. */
 function lowerByte(byte: number): number {

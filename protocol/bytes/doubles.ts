@@ -3,6 +3,7 @@ import { toLatin1, writeLatin1 } from './bytes.js';
 import { EXACT_TENS, productError } from './exact-product.js';
 import { formatInFixedPoint } from './fixed-point.js';
 import { grisuDigits, LOWER_DIGITS } from './grisu.js';
+import { writeInt64Text } from './int64-text.js';
 import { parseSafeInteger, writeDigits, writeInteger } from './numbers.js';
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
@@ -130,6 +131,8 @@ function longQuotient(head: number, tail: number, tailDigits: number, scale: num
   const shift = EXACT_TENS[tailDigits] as number;
   const quotient = (head * shift) / scale;
   const lacking = productError(head, shift) + tail;
+  // For an integer, both terms are exact, so their sum is rounded correctly.
+  if (scale === 1) return quotient + lacking;
   const remainder = head * shift - quotient * scale - productError(quotient, scale) + lacking;
   const correction = remainder / scale;
   const result = quotient + correction * (1 + DOUBT);
@@ -149,8 +152,7 @@ export const MAX_DOUBLE = 32;
 export function writeDouble(value: number, into: Uint8Array, at: number): number {
   const isExact = Number.isInteger(value) && value !== 0 && Math.abs(value) <= EXACT_INTEGER_MAX;
   if (!isExact) return writeScientific(value, into, at);
-  if (Number.isSafeInteger(value)) return writeInteger(value, into, at);
-  return writeWord(`${BigInt(value)}`, into, at);
+  return writeInt64Text(value, value | 0, into, at);
 }
 
 /** As `writeDouble`, but returns the text. */

@@ -76,11 +76,13 @@ export function grisuDigits(value: number): Digits {
 
 /** The number of digits that tells all doubles apart. */
 const MAX_DIGITS = 17;
+/** Enough for 64-bit integers. */
+const MIN_DECIMALS = -3;
 /** Grisu2's rounding moves the value, and the ends of its interval, by less than this part of half a bit (4/1024). */
 const DOUBT = 0.01;
 
 /**
- * Finds the digits with a few operations on doubles, for values from 10^-6 to 10^17. Null for others, and for the few
+ * Finds the digits with a few operations on doubles, for values from 10^-6 to 10^20. Null for others, and for the few
  * whose digits depend on Grisu2's rounding.
  *
  * The value is scaled to 17 digits before the point. Its nearest multiples of 100, 10 and 1 are tried in turn: the
@@ -88,10 +90,14 @@ const DOUBT = 0.01;
  */
 function clearDigits(value: number): Digits | null {
   const decimals = MAX_DIGITS - 1 - Math.floor(Math.log10(value));
-  if (decimals < 0 || decimals >= EXACT_TENS.length) return null;
-  const scale = EXACT_TENS[decimals] as number;
+  if (decimals < MIN_DECIMALS || decimals >= EXACT_TENS.length) return null;
+  const ten = EXACT_TENS[Math.abs(decimals)] as number;
+  const scale = decimals < 0 ? 1 / ten : ten;
   const upper = Math.floor((value * scale) / LOWER_END);
-  const lower = value * scale - upper * LOWER_END + productError(value, scale);
+  const lower =
+    decimals < 0
+      ? (value - upper * (LOWER_END * ten) - productError(upper, LOWER_END * ten)) / ten
+      : value * scale - upper * LOWER_END + productError(value, scale);
   const power = powerOfTwoIn(value);
   const halfBit = power * HALF_BIT_OF_ONE * scale;
   const doubt = halfBit * DOUBT;

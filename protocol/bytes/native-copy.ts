@@ -11,8 +11,9 @@ export interface ViewedBytes extends Uint8Array {
   view?: DataView;
 }
 
-/** Whether this runtime is Node. Bun and Deno have their own implementations of `Buffer.fill`. */
-export const COPIES_SHARED_FAST = (process.versions.bun ?? process.versions.deno) === undefined;
+/** Whether this runtime is Node. Bun and Deno have their own implementations of `Buffer`. */
+export const IS_NODE = (process.versions.bun ?? process.versions.deno) === undefined;
+export const COPIES_SHARED_FAST = IS_NODE;
 
 /** Below these lengths, the calls of `fill` cost more than they save. */
 const MIN_FILLED_COPY_BYTES = COPIES_SHARED_FAST ? 256 : 2 ** 53;

@@ -5,8 +5,9 @@
  * of a key are found by length: one look-up for each length that some prefix has.
  */
 import type { Arena } from '../../datatypes/store/arena.js';
-import { compareBytes, latin1 } from '../../protocol/bytes/bytes.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
 import { type BytesHash, BytesMap } from '../../protocol/bytes/bytes-map.js';
+import { compareBytes } from '../../protocol/bytes/compare.js';
 import { TextMap } from '../../protocol/bytes/text-map.js';
 import type { Client } from '../clients/state/client.js';
 import type { Prefix } from '../clients/state/tracking-state.js';

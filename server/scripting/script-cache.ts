@@ -10,8 +10,9 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { type HeapCache, OLD_BYTES } from '../../datatypes/heap.js';
-import { ByteViews, equalWords, viewOf } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { equalWords } from '../../protocol/bytes/compare.js';
 import { NameMap } from '../../protocol/bytes/name-map.js';
 import { bytesOf } from '../../scripting/compiler/code-size.js';
 import type { Closure } from '../../scripting/machine/values.js';

@@ -1,13 +1,7 @@
 import t from 'tap';
-import {
-  compareBytes,
-  equalBytes,
-  equalsIgnoreCase,
-  globMatch,
-  latin1,
-  toLatin1,
-} from '../../protocol/bytes/bytes.js';
+import { equalsIgnoreCase, globMatch, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
+import { compareBytes, equalBytes } from '../../protocol/bytes/compare.js';
 import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 

@@ -8,13 +8,14 @@
  * An `Intset` is a view, which changes may move to another block: see `PackedContents`. A block with several owners is
  * copied before it changes.
  *
- * `has`, `add` and `remove` work on the integer that `parse` has read last. It is kept in two halves of 32 bits, which
- * are exact without a BigInt. Cost: lookups O(log n), changes O(bytes behind them).
+ * `has`, `add` and `remove` work on the integer that `parse` has read last.
+ * Cost: lookups O(log n), changes O(bytes behind them).
  * Source: DUMP payloads of Valkey.
  */
 import { copyBytes, fewBytes } from '../../../protocol/bytes/byte-views.js';
+import { Int64, writeInt64Text } from '../../../protocol/bytes/int64-text.js';
 import { moveBytes } from '../../../protocol/bytes/native-copy.js';
-import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
+import { writeInteger } from '../../../protocol/bytes/numbers.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';
 import { PackedContents } from '../packed-contents.js';
 
@@ -33,9 +34,8 @@ export class Intset extends PackedContents {
   readonly start = 0;
   end = 0;
 
-  /** The integer that `parse` has read is `high` * 2^32 + `low`; `needed` is its width. */
-  private high = 0;
-  private low = 0;
+  /** The integer that `parse` has read, and its width. */
+  private readonly parsed = new Int64();
   private needed = 0;
 
   /** Makes a block with an empty intset. */
@@ -72,18 +72,8 @@ export class Intset extends PackedContents {
 
   /** Reads an int64 in canonical form, for `has`, `add` and `remove`. False for other text, for example `01`. */
   parse(bytes: Uint8Array, start: number, end: number): boolean {
-    const value = parseSafeInteger(bytes, start, end);
-    if (!Number.isNaN(value)) {
-      this.high = Math.floor(value / TWO_32);
-      this.low = value - this.high * TWO_32;
-      this.needed = widthOf(value);
-      return true;
-    }
-    const big = end - start > 15 ? parseBigInt64(bytes, start, end) : null;
-    if (big === null) return false;
-    this.high = Number(big >> 32n);
-    this.low = Number(BigInt.asUintN(32, big));
-    this.needed = 8;
+    if (!this.parsed.parse(bytes, start, end)) return false;
+    this.needed = widthOf(this.parsed.rounded);
     return true;
   }
 
@@ -91,16 +81,9 @@ export class Intset extends PackedContents {
   parseFrom(from: Intset, index: number): void {
     const { view, width } = from;
     const at = from.base + HEADER_BYTES + index * width;
-    if (width === 8) {
-      this.high = view.getInt32(at + 4, true);
-      this.low = view.getUint32(at, true);
-      this.needed = widthOf(this.high * TWO_32 + this.low);
-      return;
-    }
-    const value = width === 2 ? view.getInt16(at, true) : view.getInt32(at, true);
-    this.high = value < 0 ? -1 : 0;
-    this.low = value >>> 0;
-    this.needed = widthOf(value);
+    if (width === 8) this.parsed.read(view, at);
+    else this.parsed.set(width === 2 ? view.getInt16(at, true) : view.getInt32(at, true));
+    this.needed = widthOf(this.parsed.rounded);
   }
 
   /** Whether the set has the parsed integer. */
@@ -141,34 +124,32 @@ export class Intset extends PackedContents {
   readText(index: number): void {
     const { view, width } = this;
     const at = this.base + HEADER_BYTES + index * width;
-    let value: number;
-    if (width === 2) value = view.getInt16(at, true);
-    else if (width === 4) value = view.getInt32(at, true);
-    else value = view.getInt32(at + 4, true) * TWO_32 + view.getUint32(at, true);
-    if (Number.isSafeInteger(value)) {
-      this.end = writeInteger(value, this.source, 0);
-      return;
-    }
-    const text = view.getBigInt64(at, true).toString();
-    for (let i = 0; i < text.length; i++) this.source[i] = text.charCodeAt(i);
-    this.end = text.length;
+    const low = width === 2 ? view.getInt16(at, true) : view.getInt32(at, true);
+    if (width < 8) this.end = writeInteger(low, this.source, 0);
+    else
+      this.end = writeInt64Text(
+        view.getInt32(at + 4, true) * TWO_32 + (low >>> 0),
+        low,
+        this.source,
+        0,
+      );
   }
 
   /** Returns the index of the parsed integer, or `~index` of where it would be inserted. */
   private search(): number {
-    const { count, width, high, low, view } = this;
+    const { count, width, view } = this;
+    const { high, low } = this.parsed;
     if (this.needed > width) return high < 0 ? -1 : ~count;
     const first = this.base + HEADER_BYTES;
-    const value = high * TWO_32 + low;
     let from = 0;
     let to = count - 1;
     while (from <= to) {
       const middle = (from + to) >>> 1;
       const at = first + middle * width;
       let order: number;
-      if (width === 2) order = view.getInt16(at, true) - value;
-      else if (width === 4) order = view.getInt32(at, true) - value;
-      else order = view.getInt32(at + 4, true) - high || view.getUint32(at, true) - low;
+      if (width === 2) order = view.getInt16(at, true) - low;
+      else if (width === 4) order = view.getInt32(at, true) - low;
+      else order = view.getInt32(at + 4, true) - high || view.getUint32(at, true) - (low >>> 0);
       if (order === 0) return middle;
       if (order < 0) from = middle + 1;
       else to = middle - 1;
@@ -187,13 +168,10 @@ export class Intset extends PackedContents {
   }
 
   private write(at: number, width: number): void {
-    const { view, high, low } = this;
-    if (width === 2) {
-      view.setInt16(at, low, true);
-      return;
-    }
-    view.setInt32(at, low, true);
-    if (width === 8) view.setInt32(at + 4, high, true);
+    const { parsed, view } = this;
+    if (width === 2) view.setInt16(at, parsed.low, true);
+    else if (width === 4) view.setInt32(at, parsed.low, true);
+    else parsed.write(view, at);
   }
 
   /** Widens all integers to the width of the parsed one, and adds that: it comes first if it is negative, else last. */
@@ -203,7 +181,7 @@ export class Intset extends PackedContents {
     const { base, view } = this;
     view.setUint32(base, needed, true);
     view.setUint32(base + 4, count + 1, true);
-    const shift = this.high < 0 ? 1 : 0;
+    const shift = this.parsed.rounded < 0 ? 1 : 0;
     // From the last on, as they are in the same place, and become longer.
     for (let i = count - 1; i >= 0; i--) {
       const from = base + HEADER_BYTES + i * width;

@@ -5,8 +5,8 @@
  * a compressed node to read it.
  */
 import { copied, NO_BYTES } from '../../../protocol/bytes/byte-views.js';
-import { equalBytes } from '../../../protocol/bytes/bytes.js';
-import { parseSafeInteger } from '../../../protocol/bytes/numbers.js';
+import { Needle } from '../../../protocol/bytes/compare.js';
+import { Int64 } from '../../../protocol/bytes/int64-text.js';
 import { NONE, type Ref } from '../arena.js';
 import { ListNode, type ListNodes, offsetOf } from './list-node.js';
 import { Listpack } from './listpack.js';
@@ -36,10 +36,9 @@ export class ListCursor {
   /** The node's block, or an expanded copy if that is compressed. */
   private readable: Ref = NONE;
 
-  private target: Uint8Array = NO_BYTES;
-  private targetStart = 0;
-  private targetEnd = 0;
-  private targetInteger = Number.NaN;
+  private target = new Needle(NO_BYTES, 0, 0);
+  private readonly targetInteger = new Int64();
+  private isTargetInteger = false;
 
   constructor(nodes: ListNodes) {
     this.nodes = nodes;
@@ -158,10 +157,8 @@ export class ListCursor {
 
   /** Sets the element that `matches` compares with. */
   setTarget(bytes: Uint8Array, start: number, end: number): void {
-    this.target = bytes;
-    this.targetStart = start;
-    this.targetEnd = end;
-    this.targetInteger = parseSafeInteger(bytes, start, end);
+    this.target = new Needle(bytes, start, end);
+    this.isTargetInteger = this.targetInteger.parse(bytes, start, end);
   }
 
   /**
@@ -181,9 +178,9 @@ export class ListCursor {
 
   /** Moves on to the first equal element of this node, or to its last element. Returns how many were passed. */
   private passUnequal(): number {
-    const { listpack, node, offset } = this;
+    const { listpack, node, offset, target } = this;
     if (node.isPlain) return 0;
-    const found = listpack.find(this.position, this.target, this.targetStart, this.targetEnd, 0);
+    const found = listpack.find(this.position, target.bytes, target.start, target.end, 0);
     if (found === 0) {
       this.offset = node.count - 1;
       this.position = listpack.last();
@@ -196,18 +193,13 @@ export class ListCursor {
 
   /** Whether the element equals that of `setTarget`. */
   private matches(): boolean {
-    const { target, targetStart, targetEnd, listpack } = this;
-    if (!this.node.isPlain) {
-      listpack.read(this.position);
-      if (listpack.isInteger) {
-        if (listpack.integer === this.targetInteger) return true;
-        if (Number.isSafeInteger(listpack.integer)) return false;
-        return listpack.equals(this.position, target, targetStart, targetEnd);
-      }
-      const { source, start, end } = listpack;
-      return equalBytes(source, start, end, target, targetStart, targetEnd);
+    const { listpack, position, target } = this;
+    if (this.node.isPlain) {
+      this.read();
+      return target.equals(this.source, this.start, this.end);
     }
-    this.read();
-    return equalBytes(this.source, this.start, this.end, target, targetStart, targetEnd);
+    listpack.read(position);
+    if (!listpack.isInteger) return target.equals(listpack.source, listpack.start, listpack.end);
+    return this.isTargetInteger && listpack.equalsInteger(position, this.targetInteger);
   }
 }

@@ -7,7 +7,7 @@
  */
 
 import { copyBytes } from '../../../protocol/bytes/byte-views.js';
-import { equalBytes } from '../../../protocol/bytes/bytes.js';
+import { equalBytes } from '../../../protocol/bytes/compare.js';
 import { type Arena, BLOCK_HEADER_BYTES, NONE, type Ref } from '../arena.js';
 import { Listpack } from './listpack.js';
 import { EMPTY_BYTES } from './listpack-format.js';

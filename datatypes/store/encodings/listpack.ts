@@ -5,7 +5,7 @@
  * copied before it changes. Positions are byte offsets from the start of the listpack, valid until the next change.
  * Position 0 means "none", `endPosition` is behind the last element.
  *
- * Cost: O(n) to walk or search, O(bytes behind it) for a change. Only `copyOf` allocates on the JavaScript heap.
+ * Cost: O(n) to walk or search, O(bytes behind it) for a change.
  */
 import {
   ByteViews,
@@ -16,8 +16,10 @@ import {
   LONG_COPY_BYTES,
   NO_BYTES,
 } from '../../../protocol/bytes/byte-views.js';
+import { equalBytes, equalWords, Needle } from '../../../protocol/bytes/compare.js';
+import { Int64, writeInt64Text } from '../../../protocol/bytes/int64-text.js';
 import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
-import { parseBigInt64, parseSafeInteger, writeInteger } from '../../../protocol/bytes/numbers.js';
+import { writeInteger } from '../../../protocol/bytes/numbers.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';
 import { GUARANTEED_BYTES } from '../arena-memory.js';
 import { PackedContents } from '../packed-contents.js';
@@ -35,28 +37,13 @@ import {
   LONG_STRING,
   MAX_INTEGER,
   STRING6,
+  sizeAt,
   stepAt,
   UNCOUNTED,
   writeBackLength,
 } from './listpack-format.js';
 
 const TWO_32 = 2 ** 32;
-
-/**
- * Whether two ranges of `length` bytes are equal. Compares whole words, so up to 3 bytes behind them must be equal too.
- */
-function sameWords(
-  one: DataView,
-  at: number,
-  other: DataView,
-  otherAt: number,
-  length: number,
-): boolean {
-  for (let i = 0; i < length; i += 4) {
-    if (one.getInt32(at + i, true) !== other.getInt32(otherAt + i, true)) return false;
-  }
-  return true;
-}
 
 /** From this length on `load` uses a native copy, which needs an object on the heap for each call. */
 const LONG_LOAD_BYTES = 512;
@@ -74,8 +61,7 @@ export class Listpack extends PackedContents {
   private readonly digits = fewBytes(MAX_INTEGER);
   /** The element to be written: see `chooseForm`. */
   private form: ListpackForm = ListpackForm.int7;
-  private value = NaN;
-  private big = 0n;
+  private readonly value = new Int64();
   /** For `load` only: a file is loaded from one buffer, for which the view is then found at once. */
   private readonly loadViews = new ByteViews();
   private readonly views = new ByteViews();
@@ -190,13 +176,6 @@ export class Listpack extends PackedContents {
     this.end = start + length;
   }
 
-  /** The integer at `p`, exactly. */
-  private bigInteger(p: number): bigint {
-    this.read(p);
-    if (Number.isSafeInteger(this.integer)) return BigInt(this.integer);
-    return this.view.getBigInt64(this.base + p + 1, true);
-  }
-
   /**
    * As `read`, but also writes an integer as digits to `source[start, end)`, where they are valid until the next call.
    */
@@ -205,13 +184,9 @@ export class Listpack extends PackedContents {
     if (!this.isInteger) return;
     this.source = this.digits;
     this.start = 0;
-    if (Number.isSafeInteger(this.integer)) {
-      this.end = writeInteger(this.integer, this.digits, 0);
-      return;
-    }
-    const text = this.bigInteger(p).toString();
-    for (let i = 0; i < text.length; i++) this.digits[i] = text.charCodeAt(i);
-    this.end = text.length;
+    this.end = Number.isSafeInteger(this.integer)
+      ? writeInteger(this.integer, this.digits, 0)
+      : writeInt64Text(this.integer, this.view.getInt32(this.base + p + 1, true), this.digits, 0);
   }
 
   /** A copy of the element at `p`. */
@@ -223,15 +198,7 @@ export class Listpack extends PackedContents {
   /** Whether the element at `p` is the string `bytes[start, end)`. */
   equals(p: number, bytes: Uint8Array, start: number, end: number): boolean {
     this.readText(p);
-    return this.isText(bytes, start, end);
-  }
-
-  private isText(bytes: Uint8Array, start: number, end: number): boolean {
-    const length = end - start;
-    const { source, start: unshare } = this;
-    if (this.end - unshare !== length) return false;
-    for (let i = 0; i < length; i++) if (source[unshare + i] !== bytes[start + i]) return false;
-    return true;
+    return equalBytes(this.source, this.start, this.end, bytes, start, end);
   }
 
   /**
@@ -248,17 +215,24 @@ export class Listpack extends PackedContents {
 
   /** As `find`, for the integer of `chooseForm`. */
   private findInteger(p: number, skip: number): number {
-    const { value, big } = this;
-    const exact = Number.isSafeInteger(value);
+    const { base, bytes, value } = this;
     let left = 0;
-    for (let at = p; at !== 0; at = this.next(at)) {
+    for (let at = base + p; bytes[at] !== END; at += stepAt(bytes, at)) {
       if (left-- > 0) continue;
       left = skip;
-      if (isText(this.bytes[this.base + at]!)) continue;
-      this.read(at);
-      if (this.integer === value && (exact || this.bigInteger(at) === big)) return at;
+      if (this.equalsInteger(at - base, value)) return at - base;
     }
     return 0;
+  }
+
+  /** Whether the element at `p` is stored as this integer. @internal */
+  equalsInteger(p: number, value: Int64): boolean {
+    const at = this.base + p;
+    const first = this.bytes[at]!;
+    if (first === INT64 ? this.view.getInt32(at + 1, true) !== value.low : isText(first))
+      return false;
+    this.read(p);
+    return this.integer === value.rounded;
   }
 
   /**
@@ -289,7 +263,7 @@ export class Listpack extends PackedContents {
         if (
           first === head &&
           ((view.getInt32(at + length - 3, true) ^ tail) & mask) === 0 &&
-          sameWords(view, at + 1, given, start, length - 4)
+          equalWords(view, at + 1, given, start, length)
         ) {
           return at - base;
         }
@@ -301,12 +275,18 @@ export class Listpack extends PackedContents {
 
   /** As `find`, for a longer string. */
   private findLong(p: number, bytes: Uint8Array, start: number, end: number, skip: number): number {
+    const { base, bytes: own } = this;
+    const needle = new Needle(bytes, start, end);
     let left = 0;
-    for (let at = p; at !== 0; at = this.next(at)) {
-      if (left-- > 0) continue;
-      left = skip;
-      this.read(at);
-      if (!this.isInteger && this.isText(bytes, start, end)) return at;
+    for (let at = base + p; own[at] !== END; ) {
+      const size = sizeAt(own, at);
+      if (left-- === 0) {
+        left = skip;
+        // An element in any other form is too short to match.
+        const header = own[at] === LONG_STRING ? 5 : 2;
+        if (needle.equals(own, at + header, at + size)) return at - base;
+      }
+      at += size + backLengthBytes(size);
     }
     return 0;
   }
@@ -316,25 +296,12 @@ export class Listpack extends PackedContents {
     return stepAt(this.bytes, this.base + p);
   }
 
-  /** Chooses the form in which a string is stored: sets `form`, and `value` and `big` if it is an integer. */
+  /** Chooses the form in which a string is stored: sets `form`, and `value` if it is an integer. */
   private chooseForm(bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
-    if (length > 0 && length <= MAX_INTEGER) {
-      const value = parseSafeInteger(bytes, start, end);
-      if (!Number.isNaN(value)) {
-        this.value = value;
-        this.form = formOfInteger(value);
-        return;
-      }
-      const big = length > 15 ? parseBigInt64(bytes, start, end) : null;
-      if (big !== null) {
-        this.big = big;
-        this.value = Number(big);
-        this.form = ListpackForm.int64;
-        return;
-      }
-    }
-    if (length < 64) this.form = ListpackForm.string6;
+    if (length <= MAX_INTEGER && this.value.parse(bytes, start, end))
+      this.form = formOfInteger(this.value.rounded);
+    else if (length < 64) this.form = ListpackForm.string6;
     else this.form = length < 4096 ? ListpackForm.string12 : ListpackForm.string32;
   }
 
@@ -393,7 +360,7 @@ export class Listpack extends PackedContents {
   /** Inserts a safe integer before the element at `p`. Returns its position. */
   insertInteger(p: number, value: number): number {
     this.form = formOfInteger(value);
-    this.value = value;
+    this.value.set(value);
     return this.splice(p, 0, NO_BYTES, 0, 0);
   }
 
@@ -409,7 +376,7 @@ export class Listpack extends PackedContents {
 
   replaceInteger(p: number, value: number): number {
     this.form = formOfInteger(value);
-    this.value = value;
+    this.value.set(value);
     return this.splice(p, this.sizeOf(p), NO_BYTES, 0, 0);
   }
 
@@ -445,7 +412,8 @@ export class Listpack extends PackedContents {
   }
 
   private writeAt(at: number, bytes: Uint8Array, start: number, length: number): void {
-    const { view, value } = this;
+    const { view } = this;
+    const value = this.value.low;
     switch (this.form) {
       case ListpackForm.int7:
         view.setUint8(at, value);
@@ -461,7 +429,7 @@ export class Listpack extends PackedContents {
         return;
       case ListpackForm.int64:
         view.setUint8(at, INT64);
-        view.setBigInt64(at + 1, Number.isSafeInteger(value) ? BigInt(value) : this.big, true);
+        this.value.write(view, at + 1);
         return;
       case ListpackForm.string6:
         view.setUint8(at, STRING6 | length);

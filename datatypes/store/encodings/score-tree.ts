@@ -32,6 +32,12 @@ export class ScoreTree extends ScoreTreeNodes {
   /** The path from the root to a slot of a leaf: the node of each level, and the slot in it. Leaves are level 0. */
   private readonly pathNodes = new Uint32Array(MAX_DEPTH);
   private readonly pathSlots = new Int32Array(MAX_DEPTH);
+  /**
+   * During a descent: how many leading bytes the member shares with the nearest lower and higher members of its score
+   * that it was compared with. All members between those two share the shorter prefix, so `search` skips it.
+   */
+  private sharedBelow = 0;
+  private sharedAbove = 0;
 
   constructor(arena: Arena) {
     super(arena);
@@ -363,6 +369,8 @@ export class ScoreTree extends ScoreTreeNodes {
 
   /** Sets the path down to the leaf in which an element with `score` is, or belongs. Returns the leaf. */
   private descendToLeaf(score: number, element: Ref): Ref {
+    this.sharedBelow = 0;
+    this.sharedAbove = 0;
     let node = this.root;
     for (let level = this.height; level > 0; level--) {
       const slot = Math.max(this.search(node, level, score, element) - 1, 0);
@@ -382,9 +390,16 @@ export class ScoreTree extends ScoreTreeNodes {
     let low = this.slotsBelow(node, level, score, false);
     while (low < high) {
       const middle = (low + high) >> 1;
-      const order = elements.compare(this.elementAt(node, middle, level), element);
-      if (order <= 0) low = middle + 1;
-      else high = middle;
+      const own = this.elementAt(node, middle, level);
+      if (own === element) return middle + 1;
+      const order = elements.compare(own, element, Math.min(this.sharedBelow, this.sharedAbove));
+      if (order > 0) {
+        high = middle;
+        this.sharedAbove = order - 1;
+      } else {
+        low = middle + 1;
+        if (order < 0) this.sharedBelow = -order - 1;
+      }
     }
     return low;
   }

@@ -10,6 +10,7 @@ import {
   copyWords,
   LONG_COPY_BYTES,
 } from '../../../protocol/bytes/byte-views.js';
+import { commonPrefixLength } from '../../../protocol/bytes/compare.js';
 import type { Arena, Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 
@@ -71,23 +72,24 @@ export class ScoredElements {
     return this.arena.views[ref >>> 16]!.getInt32(byteOf(ref) + LENGTH_BYTE, true);
   }
 
-  /** Compares the members of two elements as `compareBytes` does, four bytes at a time. */
-  compare(one: Ref, other: Ref): number {
-    const { views } = this.arena;
-    const a = views[one >>> 16]!;
-    const b = views[other >>> 16]!;
-    const aLength = a.getInt32(byteOf(one) + LENGTH_BYTE, true);
-    const bLength = b.getInt32(byteOf(other) + LENGTH_BYTE, true);
-    let aAt = byteOf(one) + MEMBER_BYTE;
-    let bAt = byteOf(other) + MEMBER_BYTE;
-    for (let left = Math.min(aLength, bLength); left > 0; left -= 4, aAt += 4, bAt += 4) {
-      // Blocks end at a whole word, so the last one can be read. Its bytes behind the shorter member are shifted out.
-      const shift = left < 4 ? 32 - 8 * left : 0;
-      const aWord = a.getUint32(aAt) >>> shift;
-      const bWord = b.getUint32(bAt) >>> shift;
-      if (aWord !== bWord) return aWord < bWord ? -1 : 1;
-    }
-    return aLength - bLength;
+  /**
+   * Compares the members of two elements as `compareBytes` does. Unless the result is zero, its magnitude is one more than
+   * the length of their common prefix.
+   *
+   * @param known - How many leading bytes are known to be equal.
+   */
+  compare(one: Ref, other: Ref, known = 0): number {
+    const a = this.page(one);
+    const b = this.page(other);
+    const aAt = this.start(one);
+    const bAt = this.start(other);
+    const aLength = this.length(one);
+    const bLength = this.length(other);
+    const length = Math.min(aLength, bLength);
+    const shared = known + commonPrefixLength(a, aAt + known, b, bAt + known, length - known);
+    const order = shared < length ? a[aAt + shared]! - b[bAt + shared]! : aLength - bLength;
+    if (order === 0) return 0;
+    return order < 0 ? -shared - 1 : shared + 1;
   }
 
   /** The size of the element's block in bytes. */

@@ -1,5 +1,5 @@
 /** The encoding that OBJECT ENCODING reports for a string. It follows Valkey, not the layout used here. */
-import { parseBigInt64, parseSafeInteger } from '../../../protocol/bytes/numbers.js';
+import { isInt64 } from '../../../protocol/bytes/int64-text.js';
 import { Encoding } from '../entry.js';
 
 /** The longest decimal int64, sign included. */
@@ -34,14 +34,4 @@ export function embeddedOrRaw(length: number, keyLength: number, expires: boolea
   const valueBytes = 3 + length + 1;
   const total = OBJECT_BYTES + (expires ? EXPIRY_BYTES : 0) + keyBytes + valueBytes;
   return total <= MAX_EMBEDDED_BYTES ? Encoding.embstr : Encoding.raw;
-}
-
-/** Whether the bytes are an int64 in canonical form. */
-function isInt64(bytes: Uint8Array, start: number, end: number): boolean {
-  // Most values are ruled out by their first byte.
-  const first = bytes[start] ?? 0;
-  if ((first < 48 || first > 57) && first !== 45) return false;
-  return (
-    !Number.isNaN(parseSafeInteger(bytes, start, end)) || parseBigInt64(bytes, start, end) !== null
-  );
 }

@@ -6,7 +6,7 @@
  */
 
 import { copied } from '../../../protocol/bytes/byte-views.js';
-import { compareBytes } from '../../../protocol/bytes/bytes.js';
+import { compareBytes } from '../../../protocol/bytes/compare.js';
 import { type Arena, NONE, type Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 import { RecordList, RecordPlace } from './record-list.js';

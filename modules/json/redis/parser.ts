@@ -4,7 +4,7 @@
  */
 
 import { byteString, latin1 } from '../../../protocol/bytes/bytes.js';
-import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
+import { isInt64 } from '../../../protocol/bytes/int64-text.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { PathFacts } from '../path/matches.js';
 import type { Operator } from '../path/parser.js';
@@ -225,7 +225,7 @@ class Parser {
 
   private constant(): Node {
     const text = latin1(this.take(NUMBER) ?? this.take(/true|false|null/y) ?? this.fail('a value'));
-    return shortened(scalarNode(text, parseBigInt64(text, 0, text.length) !== null));
+    return shortened(scalarNode(text, isInt64(text, 0, text.length)));
   }
 
   private string(): Node | null {

@@ -14,6 +14,8 @@
  * (strings.ts), so equal strings are equal bytes. A container with a large child is large itself, so only the direct
  * children of a large container can refer to blocks.
  */
+
+import { equalBytes } from '../../../protocol/bytes/compare.js';
 import type { Ref } from '../../module.js';
 
 /** The node that begins at `bytes[at]`. */
@@ -134,9 +136,7 @@ function uint32At(bytes: Uint8Array, at: number): number {
 /** Whether two scalars have the same tag and text. */
 export function isSameScalar(bytes: Uint8Array, at: number, other: Uint8Array, otherAt: number) {
   if (bytes[at] !== other[otherAt]) return false;
-  const length = nodeEnd(bytes, at) - at;
-  for (let i = 1; i < length; i++) if (bytes[at + i] !== other[otherAt + i]) return false;
-  return true;
+  return equalBytes(bytes, at, nodeEnd(bytes, at), other, otherAt, nodeEnd(other, otherAt));
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Parses JSON text into packed nodes. */
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
-import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
+import { isInt64 } from '../../../protocol/bytes/int64-text.js';
 import { initialCapacity } from './memory.js';
 import { MemberNameTable } from './names.js';
 import {
@@ -181,7 +181,7 @@ export class JsonReader {
     const decimals = this.skip(POINT) ? this.digits() : 0;
     if ((this.peek() | 0x20) === LETTER_E) this.exponent(decimals);
     if (this.at !== wholeEnd) return this.copyScalar(start, 0);
-    const fits = digits <= SURE_DIGITS || parseBigInt64(this.text, start, wholeEnd) !== null;
+    const fits = digits <= SURE_DIGITS || isInt64(this.text, start, wholeEnd);
     this.copyScalar(isZero && isNegative ? start + 1 : start, fits ? INTEGER : 0);
   }
 

@@ -3,6 +3,7 @@
  * Names that collide in this cache's cheap hash only cause misses.
  */
 import { NONE } from '../../../datatypes/store/arena.js';
+import { equalBytes } from '../../../protocol/bytes/compare.js';
 import type { Arena, Ref } from '../../module.js';
 import { lengthOf, type NameTable, startOf } from './names.js';
 
@@ -49,7 +50,6 @@ export class RecentNames {
     if (block === NONE || lengthOf(this.arena, block) !== length) return false;
     const page = this.arena.bytes[block >>> 16] as Uint8Array;
     const start = startOf(block);
-    for (let i = 0; i < length; i++) if (page[start + i] !== bytes[i]) return false;
-    return true;
+    return equalBytes(page, start, start + length, bytes, 0, length);
   }
 }

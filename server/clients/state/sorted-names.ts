@@ -7,7 +7,7 @@
  *
  * Cost: find O(log n); add and remove O(MAX_ROW), and sometimes a native move of n / MAX_ROW rows.
  */
-import { compareBytes } from '../../../protocol/bytes/bytes.js';
+import { compareBytes } from '../../../protocol/bytes/compare.js';
 
 export interface Named {
   readonly name: Uint8Array;

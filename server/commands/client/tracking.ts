@@ -1,7 +1,8 @@
 /** Client-side caching: CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. */
 import { command } from '../../../datatypes/command/command.js';
 import { copied } from '../../../protocol/bytes/byte-views.js';
-import { equalBytes, toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { equalBytes } from '../../../protocol/bytes/compare.js';
 import {
   BROADCAST_SWITCHED,
   BROADCAST_WITH_OPTIONS,
