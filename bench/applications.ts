@@ -6,6 +6,7 @@ import { Random } from '../datatypes/random.js';
 import { applicationLoads } from './application-loads.js';
 import type { BenchOptions } from './options.js';
 import { type ApplicationLoad, encodePipeline, sendAll, type Words } from './pipelines.js';
+import { realisticData, realisticLoads } from './realistic.js';
 import { geometricMean, median, ratiosOf, row } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
 import { workloadData, workloads } from './workloads.js';
@@ -27,6 +28,15 @@ export function applications(options: BenchOptions): Promise<void> {
 export function variedWorkloads(options: BenchOptions): Promise<void> {
   const random = new Random(options.seed);
   return compareLoads('Varied workloads', options, workloads(random), workloadData(random));
+}
+
+export function realistic(options: BenchOptions): Promise<void> {
+  return compareLoads(
+    'Realistic data',
+    options,
+    realisticLoads(new Random(options.seed)),
+    realisticData(),
+  );
 }
 
 /** @param data - Requests that fill each server first. */

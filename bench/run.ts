@@ -2,7 +2,7 @@
 
 import { availableParallelism, cpus } from 'node:os';
 import { appendOnly } from './append-only.js';
-import { applications, variedWorkloads } from './applications.js';
+import { applications, realistic, variedWorkloads } from './applications.js';
 import { cache } from './cache.js';
 import { cacheChurn } from './cache-churn.js';
 import { cacheMemory } from './cache-memory.js';
@@ -10,6 +10,7 @@ import { cluster } from './cluster.js';
 import { clusterCost } from './cluster-cost.js';
 import { collectionMemory } from './collection-memory.js';
 import { COLLECTION_ROWS, collections } from './collections.js';
+import { defaultRun } from './default-run.js';
 import { encrypted } from './encrypted.js';
 import { fullSync } from './full-sync.js';
 import { gossip } from './gossip.js';
@@ -44,6 +45,8 @@ import { wakingClients } from './waking-clients.js';
 const BENCHMARKS = {
   applications,
   workloads: variedWorkloads,
+  realistic,
+  'default-run': defaultRun,
   pipelined,
   'one-at-a-time': oneAtATime,
   threads,
