@@ -1,6 +1,9 @@
 /** Parses JSON text into packed nodes. */
+
+import type { ViewedBytes } from '../../../protocol/bytes/byte-views.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { isInt64 } from '../../../protocol/bytes/int64-text.js';
+import { copyPlain } from '../../../protocol/bytes/json-escapes.js';
 import { initialCapacity } from './memory.js';
 import { MemberNameTable } from './names.js';
 import {
@@ -148,7 +151,12 @@ export class JsonReader {
     const { bytes } = packer;
     let to = packer.used + 1;
     bytes[to++] = QUOTE;
+    const source = (text as ViewedBytes).view;
+    const target = (bytes as ViewedBytes).view;
     for (;;) {
+      const plain = source && target ? copyPlain(source, at, end, target, to, false) : 0;
+      at += plain;
+      to += plain;
       if (at >= end) throw INVALID_JSON;
       const byte = text[at] as number;
       if (byte === BACKSLASH) {

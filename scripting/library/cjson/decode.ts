@@ -13,6 +13,7 @@ import { Bytes } from '../../machine/sizes.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import type { LuaValue } from '../../machine/values.js';
+import { unescapePiece } from './escapes.js';
 import type { CjsonSettings } from './settings.js';
 
 const QUOTE = 0x22;
@@ -37,27 +38,6 @@ const DECIMAL = /[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?/y;
 const LONG_STRING = 16;
 /** All bytes but quotes, backslashes and control characters. */
 const PLAIN_CHARACTERS = /[ !#-[\]-\xff]*/y;
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  '"': '"',
-  '\\': '\\',
-  '/': '/',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-};
-
-/** Encodes a code point in UTF-8, with one character per byte. */
-function utf8(code: number): string {
-  if (code < 0x80) return String.fromCharCode(code);
-  if (code < 0x800) return String.fromCharCode(0xc0 | (code >> 6), 0x80 | (code & 0x3f));
-  const last = 0x80 | (code & 0x3f);
-  const third = 0x80 | ((code >> 6) & 0x3f);
-  if (code < 0x10000) return String.fromCharCode(0xe0 | (code >> 12), third, last);
-  return String.fromCharCode(0xf0 | (code >> 18), 0x80 | ((code >> 12) & 0x3f), third, last);
-}
 
 /** A table that is partly read, and the table around it. */
 interface Filling {
@@ -292,41 +272,13 @@ export class JsonDecoder {
       if (code === BACKSLASH) {
         out ??= new TextBuilder(this.thread.machine);
         if (from < at) out.add(text.slice(from, at));
-        out.add(this.escape(at, expected));
-        from = this.at;
+        from = unescapePiece(out, text, at);
+        if (from === at) {
+          const kind = text.charCodeAt(at + 1) === LETTER_U ? 'unicode escape' : 'escape';
+          throw this.error(expected, `invalid ${kind} code`, at);
+        }
         at = from - 1;
       } else if (!(code > 0)) throw this.error(expected, 'unexpected end of string', at);
     }
-  }
-
-  /** Reads the escape at `at` and skips it. */
-  private escape(at: number, expected: string): string {
-    const { text } = this;
-    const letter = text.charAt(at + 1);
-    if (letter !== 'u') {
-      const character = ESCAPES[letter];
-      if (character === undefined) throw this.error(expected, 'invalid escape code', at);
-      this.at = at + 2;
-      return character;
-    }
-    const problem = 'invalid unicode escape code';
-    let code = this.hexadecimal(at);
-    this.at = at + 6;
-    if (code < 0 || (code & 0xfc00) === 0xdc00) throw this.error(expected, problem, at);
-    if ((code & 0xfc00) === 0xd800) {
-      const low = this.hexadecimal(at + 6);
-      if ((low & 0xfc00) !== 0xdc00 || low < 0) throw this.error(expected, problem, at);
-      code = 0x10000 + ((code & 0x3ff) << 10) + (low & 0x3ff);
-      this.at = at + 12;
-    }
-    return utf8(code);
-  }
-
-  /** The value of a `\uXXXX` at `at`; -1 when there is none. */
-  private hexadecimal(at: number): number {
-    const { text } = this;
-    if (text.charCodeAt(at) !== BACKSLASH || text.charCodeAt(at + 1) !== LETTER_U) return -1;
-    const digits = text.slice(at + 2, at + 6);
-    return /^[0-9a-fA-F]{4}$/.test(digits) ? Number.parseInt(digits, 16) : -1;
   }
 }

@@ -2,41 +2,18 @@
 
 import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
 import { listExtent } from '../../auxiliary/list-extent.js';
-import { replaceEach, TextBuilder } from '../../auxiliary/text-builder.js';
+import { TextBuilder } from '../../auxiliary/text-builder.js';
 import { typeName } from '../../machine/describe.js';
 import type { LuaError } from '../../machine/error.js';
 import { formatGeneral, formatNumber } from '../../machine/numbers.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import { type LuaValue, Userdata } from '../../machine/values.js';
+import { addQuoted } from './escapes.js';
 import { type CjsonSettings, InvalidNumbers } from './settings.js';
 
 /** The default number of digits, which is that of `tostring`. */
 const USUAL_PRECISION = 14;
-
-/** Characters that must be escaped: control characters, quotes, both slashes. */
-const SPECIAL = /[^ !#-.0-[\]-~\x80-\xff]/;
-const ALL_SPECIAL = new RegExp(SPECIAL.source, 'g');
-const SHORT: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  '\\': '\\\\',
-  '/': '\\/',
-  '\b': '\\b',
-  '\f': '\\f',
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-};
-
-function escaped(character: string): string {
-  const code = character.charCodeAt(0).toString(16).padStart(4, '0');
-  return SHORT[character] ?? `\\u${code}`;
-}
-
-function quote(text: string): string {
-  if (!SPECIAL.test(text)) return `"${text}"`;
-  return `"${replaceEach(text, ALL_SPECIAL, escaped)}"`;
-}
 
 /** A table that is partly written, and the table around it. */
 interface Level {
@@ -82,7 +59,7 @@ export class JsonEncoder {
 
   /** Writes a value; of a table only the opening bracket. */
   private add(value: LuaValue): void {
-    if (typeof value === 'string') this.out.add(quote(value));
+    if (typeof value === 'string') addQuoted(this.out, value);
     else if (typeof value === 'number') this.out.add(this.number(value));
     else if (value instanceof Table) this.open(value);
     else if (typeof value === 'boolean') this.out.add(value ? 'true' : 'false');
@@ -164,9 +141,10 @@ export class JsonEncoder {
   }
 
   private key(key: LuaValue): void {
-    if (typeof key === 'string') this.out.add(`${quote(key)}:`);
-    else if (typeof key === 'number') this.out.add(`"${this.number(key)}":`);
+    if (typeof key === 'string') addQuoted(this.out, key);
+    else if (typeof key === 'number') this.out.add(`"${this.number(key)}"`);
     else throw this.refusal(key, 'table key must be a number or string');
+    this.out.add(':');
   }
 }
 
