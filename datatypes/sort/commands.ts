@@ -38,7 +38,7 @@ import { keySlot, patternSlot } from '../keyspace/slots.js';
 import { NONE } from '../store/arena.js';
 import { ByteStrings } from '../store/byte-strings.js';
 import { Type } from '../store/entry.js';
-import { sortedIndexes } from '../store/radix-sort.js';
+import { indexesBelow, sortedIndexes } from '../store/radix-sort.js';
 import { PatternLookup, readPattern, type SortPattern } from './pattern.js';
 import { type ElementVisitor, makeList, SORT_SOURCES, type SortElements } from './sources.js';
 
@@ -255,12 +255,6 @@ class SortScratch {
     this.weights.clear();
     this.found.clear();
   }
-}
-
-function indexesBelow(count: number): Uint32Array {
-  const indexes = fewNumbers(Uint32Array, count);
-  for (let i = 0; i < count; i++) indexes[i] = i;
-  return indexes;
 }
 
 const NO_ELEMENTS: SortElements = { size: 0, show: () => {} };

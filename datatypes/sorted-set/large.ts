@@ -5,6 +5,8 @@
  * while the result of ZUNION and the like is built: the methods with `Dict` in their names change only the Dict, and
  * `buildTree` then sorts its members.
  *
+ * Sets and snapshots may share an element, so `rescore` replaces one that has several owners.
+ *
  * The state is that of the Dict, a word with the memory of the elements in units of 16 bytes, and that of the tree.
  */
 
@@ -14,6 +16,7 @@ import { Collection, type CollectionMemory, filled } from '../store/collection.j
 import { Dict } from '../store/dict.js';
 import { DICT_STATE_WORDS } from '../store/dict-directory.js';
 import type { ElementBatch } from '../store/dict-segment.js';
+import { UNKNOWN_HASH } from '../store/encodings/member-table.js';
 import { orderByScore } from '../store/encodings/score-order.js';
 import { ScoreTree } from '../store/encodings/score-tree.js';
 import { SCORE_TREE_STATE_WORDS } from '../store/encodings/score-tree-nodes.js';
@@ -28,6 +31,16 @@ const TREE_STATE = ELEMENT_MEMORY + 1;
 
 /** Leaves of the tree freed in one slice: about a thousand elements. */
 const LEAVES_PER_SLICE = 20;
+const SAMPLED_MEMBERS = 32;
+
+/** Returns a member's score in a result, given its own; NaN to leave it out. */
+export type MemberSelector = (
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  own: number,
+  hash: number,
+) => number;
 
 export class LargeSortedSet extends Collection implements SortedSet {
   private readonly hash: HashFunction;
@@ -84,8 +97,13 @@ export class LargeSortedSet extends Collection implements SortedSet {
   }
 
   /** The score of member `bytes[start, end)`; NaN when it does not exist. */
-  find(bytes: Uint8Array, start: number, end: number): number {
-    return this.findHashed(this.hash.hash(bytes, start, end), bytes, start, end);
+  find(bytes: Uint8Array, start: number, end: number, hash = UNKNOWN_HASH): number {
+    return this.findHashed(
+      hash === UNKNOWN_HASH ? this.hash.hash(bytes, start, end) : hash,
+      bytes,
+      start,
+      end,
+    );
   }
 
   private findHashed(hash: number, bytes: Uint8Array, start: number, end: number): number {
@@ -121,6 +139,66 @@ export class LargeSortedSet extends Collection implements SortedSet {
     });
   }
 
+  /** Fills the empty Dict with some members of `other`. They are selected first, so that its size can be reserved. @internal */
+  selectInDict(other: LargeSortedSet, batch: ElementBatch, scoreOf: MemberSelector): void {
+    const { arena, elements } = this;
+    const refs = fewNumbers(Uint32Array, other.size);
+    const hashes = fewNumbers(Uint32Array, other.size);
+    const scores = fewNumbers(Float64Array, other.size);
+    let count = 0;
+    other.dict.forEachBatch(batch, () => {
+      for (let i = 0; i < batch.count; i++) arena.readAhead(batch.refs[i] as Ref);
+      for (let i = 0; i < batch.count; i++) {
+        const ref = batch.refs[i] as Ref;
+        const hash = batch.hashes[i] as number;
+        const own = elements.score(ref);
+        const score = scoreOf(
+          elements.page(ref),
+          elements.start(ref),
+          elements.end(ref),
+          own,
+          hash,
+        );
+        if (Number.isNaN(score)) continue;
+        refs[count] = ref;
+        hashes[count] = hash;
+        scores[count++] = score;
+      }
+    });
+    this.reserve(count);
+    for (let i = 0; i < count; i++) {
+      const ref = refs[i] as Ref;
+      this.foundHash = hashes[i] as number;
+      this.addToDict(
+        elements.page(ref),
+        elements.start(ref),
+        elements.end(ref),
+        scores[i] as number,
+      );
+    }
+  }
+
+  /** Fills an empty set with `count` members of `other` from `rank` on. The two share those elements. @internal */
+  shareRange(other: LargeSortedSet, rank: number, count: number): void {
+    const { arena, dict } = this;
+    const share = (element: Ref, hash: number): void => {
+      dict.insert(hash, element);
+      arena.retain(element);
+      this.addElementBytes(arena.capacity(element));
+    };
+    this.reserve(count);
+    // Only the Dict knows the hashes, and only the tree knows the ranks.
+    const isAll = count === other.size;
+    if (isAll) other.dict.forEach(share);
+    const refs = fewNumbers(Uint32Array, count);
+    let i = 0;
+    other.tree.walk(rank, count, false, (element) => {
+      if (!isAll) share(element, dict.hashOf(element));
+      refs[i++] = element;
+    });
+    this.tree.appendAll(refs);
+  }
+
   /** Adds a member that `find` has just not found. Returns its element. */
   addToDict(bytes: Uint8Array, start: number, end: number, score: number): Ref {
     this.found = this.createElement(bytes, start, end, score);
@@ -142,6 +220,17 @@ export class LargeSortedSet extends Collection implements SortedSet {
   removeFromDict(): void {
     this.dict.remove(this.foundHash, this.found);
     this.release(this.found);
+  }
+
+  /** Estimates from a sample how many members none of the other sets has. @internal */
+  estimateDistinct(others: readonly LargeSortedSet[]): number {
+    let sampled = 0;
+    let distinct = 0;
+    this.dict.scan(0, SAMPLED_MEMBERS, (_element, hash) => {
+      sampled++;
+      if (!others.some(({ dict }) => dict.mayHaveHash(hash))) distinct++;
+    });
+    return distinct === 0 ? 0 : Math.floor((this.size * distinct) / sampled);
   }
 
   /** Reserves room for `count` members in an empty set. */
@@ -203,7 +292,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
       this.tree.rescore(this.elements.score(this.found), this.found, score);
       return;
     }
-    // A snapshot shares the element, so a new one replaces it.
+    // A snapshot or another set shares the element, so a new one replaces it.
     const { found, foundHash } = this;
     this.found = this.createElement(bytes, start, end, score);
     this.tree.remove(this.elements.score(found), found);
@@ -225,9 +314,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
     this.dict.forEach((element) => {
       refs[i++] = element;
     });
-    for (const element of orderByScore(elements, refs)) {
-      tree.append(elements.score(element), element);
-    }
+    tree.appendAll(orderByScore(elements, refs));
     return this;
   }
 
@@ -308,14 +395,9 @@ export class LargeSortedSet extends Collection implements SortedSet {
   }
 
   duplicate(): LargeSortedSet {
-    return filled(new LargeSortedSet(this.memory).create(), (copy) => {
-      copy.reserve(this.size);
-      this.walk(0, this.size, false, (bytes, start, end, score) => {
-        copy.foundHash = copy.hash.hash(bytes, start, end);
-        copy.addToDict(bytes, start, end, score);
-        copy.tree.append(score, copy.found);
-      });
-    });
+    return filled(new LargeSortedSet(this.memory).create(), (copy) =>
+      copy.shareRange(this, 0, this.size),
+    );
   }
 
   /** Exact, so the number of samples does not matter. */

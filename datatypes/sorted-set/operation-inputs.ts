@@ -4,16 +4,25 @@ import type { Call } from '../command/call.js';
 import { HeapBytes } from '../heap.js';
 import { type SetValue, SetValues } from '../set/value.js';
 import { NONE } from '../store/arena.js';
+import { UNKNOWN_HASH } from '../store/encodings/member-table.js';
 import { Type } from '../store/entry.js';
 import { LargeSortedSet } from './large.js';
-import type { ScoredMemberVisitor } from './sorted-set.js';
 import { openSortedSet } from './value.js';
+
+/** `hash` is the member's, or UNKNOWN_HASH. */
+type OperandVisitor = (
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  score: number,
+  hash: number,
+) => void;
 
 export interface Operand {
   readonly size: number;
   /** The score of member `bytes[start, end)`; NaN when it does not exist. */
-  find(bytes: Uint8Array, start: number, end: number): number;
-  each(visit: ScoredMemberVisitor): void;
+  find(bytes: Uint8Array, start: number, end: number, hash: number): number;
+  each(visit: OperandVisitor): void;
   /** The input itself, if it is a large sorted set with its own scores. */
   readonly large?: LargeSortedSet | null;
 }
@@ -37,8 +46,11 @@ export function readInput(call: Call, i: number, n: number): Operand {
   const set = openSortedSet(keyspace, ref, n);
   return {
     size: set.size,
-    find: (bytes, start, end) => set.find(bytes, start, end),
-    each: (visit) => set.walk(0, set.size, false, visit),
+    find: (bytes, start, end, hash) => set.find(bytes, start, end, hash),
+    each: (visit) =>
+      set.walk(0, set.size, false, (bytes, start, end, score) =>
+        visit(bytes, start, end, score, UNKNOWN_HASH),
+      ),
     large: set instanceof LargeSortedSet ? set : null,
   };
 }
@@ -46,10 +58,10 @@ export function readInput(call: Call, i: number, n: number): Operand {
 function inputOfSet(set: SetValue): Operand {
   return {
     size: set.size,
-    find: (bytes, start, end) => (set.has(bytes, start, end) ? 1 : NaN),
+    find: (bytes, start, end, hash) => (set.has(bytes, start, end, hash) ? 1 : NaN),
     each: (visit) =>
-      set.forEach((bytes, start, end, block) => {
-        visit(bytes, start, end, 1, block);
+      set.forEach((bytes, start, end, _block, hash) => {
+        visit(bytes, start, end, 1, hash);
       }),
   };
 }
@@ -58,8 +70,9 @@ function inputOfSet(set: SetValue): Operand {
 export function unscored(input: Operand): Operand {
   return {
     size: input.size,
-    find: (bytes, start, end) => (Number.isNaN(input.find(bytes, start, end)) ? NaN : 1),
+    find: (bytes, start, end, hash) =>
+      Number.isNaN(input.find(bytes, start, end, hash)) ? NaN : 1,
     each: (visit) =>
-      input.each((bytes, start, end, _score, block) => visit(bytes, start, end, 1, block)),
+      input.each((bytes, start, end, _score, hash) => visit(bytes, start, end, 1, hash)),
   };
 }

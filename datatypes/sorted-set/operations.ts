@@ -8,7 +8,7 @@ import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit, readPosition } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { ElementBatch } from '../store/dict-segment.js';
-import type { LargeSortedSet } from './large.js';
+import type { LargeSortedSet, MemberSelector } from './large.js';
 import { type Operand, readInput, unscored } from './operation-inputs.js';
 import { replySpan } from './reply.js';
 import { storeSortedSet } from './store-result.js';
@@ -121,37 +121,52 @@ function unite(result: LargeSortedSet, combination: Combination): void {
       result.uniteInDict(input.large, batch, scoreOf);
       continue;
     }
-    input.each((bytes, start, end, own) => {
-      const current = result.find(bytes, start, end);
+    input.each((bytes, start, end, own, hash) => {
+      const current = result.find(bytes, start, end, hash);
       if (Number.isNaN(current)) result.addToDict(bytes, start, end, scoreOf(own, current));
       else result.rescoreInDict(scoreOf(own, current));
     });
   }
 }
 
+function select(
+  result: LargeSortedSet,
+  input: Operand,
+  batch: ElementBatch,
+  scoreOf: MemberSelector,
+): void {
+  if (input.large) return result.selectInDict(input.large, batch, scoreOf);
+  input.each((bytes, start, end, own, hash) => {
+    const score = scoreOf(bytes, start, end, own, hash);
+    if (Number.isNaN(score) || !Number.isNaN(result.find(bytes, start, end, hash))) return;
+    result.addToDict(bytes, start, end, score);
+  });
+}
+
 function intersect(result: LargeSortedSet, combination: Combination): void {
   const [first, ...others] = bySize(combination);
-  first?.input.each((bytes, start, end, own) => {
+  if (first === undefined) return;
+  select(result, first.input, combination.batch, (bytes, start, end, own, hash) => {
     let score = notNaN(own * first.weight);
     for (const { input, weight } of others) {
-      const other = input.find(bytes, start, end);
-      if (Number.isNaN(other)) return;
+      const other = input.find(bytes, start, end, hash);
+      if (Number.isNaN(other)) return NaN;
       const weighted = other * weight;
       const staysNaN = Number.isNaN(weighted) && combination.keepsNaN;
       if (staysNaN) combination.isOfRedis = true;
       score = combination.aggregate(score, staysNaN ? weighted : notNaN(weighted));
     }
-    if (!Number.isNaN(result.find(bytes, start, end))) return;
-    result.addToDict(bytes, start, end, score);
+    return score;
   });
 }
 
-function subtract(result: LargeSortedSet, { inputs }: Combination): void {
+function subtract(result: LargeSortedSet, { batch, inputs }: Combination): void {
   const [first, ...others] = inputs;
-  first?.input.each((bytes, start, end, score) => {
-    for (const { input } of others) if (!Number.isNaN(input.find(bytes, start, end))) return;
-    result.find(bytes, start, end);
-    result.addToDict(bytes, start, end, score);
+  if (first === undefined) return;
+  select(result, first.input, batch, (bytes, start, end, score, hash) => {
+    for (const { input } of others)
+      if (!Number.isNaN(input.find(bytes, start, end, hash))) return NaN;
+    return score;
   });
 }
 
@@ -159,12 +174,20 @@ const OPERATIONS = { union: unite, inter: intersect, diff: subtract } as const;
 
 /** Up to this many members, a table that is too large costs less than growing it. */
 const SMALL_UNION = 128;
+/** Each of the largest inputs is compared with the others, so their number is limited. */
+const MAX_SAMPLED_INPUTS = 8;
 
-function expectedUnionSize({ inputs }: Combination): number {
-  const total = inputs.reduce((count, { input }) => count + input.size, 0);
-  return total <= SMALL_UNION
-    ? total
-    : inputs.reduce((most, { input }) => Math.max(most, input.size), 0);
+/** Members arrive in the order of their hashes, which is slow in a table that is too small. */
+function expectedUnionSize(combination: Combination): number {
+  const inputs = bySize(combination).map(({ input }) => input);
+  const total = inputs.reduce((count, { size }) => count + size, 0);
+  if (total <= SMALL_UNION) return total;
+  const sets = inputs.slice(-MAX_SAMPLED_INPUTS).flatMap(({ large }) => large ?? []);
+  const estimate = sets.reduce(
+    (count, set, i) => count + set.estimateDistinct(sets.slice(i + 1)),
+    0,
+  );
+  return Math.max(estimate, inputs.at(-1)?.size ?? 0);
 }
 
 function combine(call: Call, operation: Operation, combination: Combination): LargeSortedSet {
@@ -349,9 +372,9 @@ const zintercard = command(
 function countShared(inputs: readonly Operand[], limit: number): number {
   const [first, ...others] = [...inputs].sort((one, other) => one.size - other.size);
   let count = 0;
-  first?.each((bytes, start, end) => {
+  first?.each((bytes, start, end, _score, hash) => {
     if (count >= limit) return;
-    for (const input of others) if (Number.isNaN(input.find(bytes, start, end))) return;
+    for (const input of others) if (Number.isNaN(input.find(bytes, start, end, hash))) return;
     count++;
   });
   return count;

@@ -28,7 +28,7 @@ import {
 import { replySpan } from './reply.js';
 import type { SortedSet } from './sorted-set.js';
 import { storeSortedSet } from './store-result.js';
-import { newLargeSet, readSortedSet } from './value.js';
+import { copyToLarge, newLargeSet, readSortedSet } from './value.js';
 
 type RangeBy = 'rank' | 'score' | 'lex';
 
@@ -255,15 +255,10 @@ const zrangestore = command(
     const request = readRangeOptions(call, form);
     const findSpan = readSpan(call, form, request);
     const set = readSortedSet(call, 2);
-    const result = newLargeSet(call.keyspace, (into) => {
-      if (set === null) return;
-      const { from, count } = findSpan(set);
-      set.walk(from, count, request.backwards, (bytes, start, end, score) => {
-        into.find(bytes, start, end);
-        into.insert(bytes, start, end, score);
-      });
-    });
-    storeSortedSet(call, 1, result, 'zrangestore');
+    if (set === null) return storeSortedSet(call, 1, newLargeSet(call.keyspace), 'zrangestore');
+    const { from, count } = findSpan(set);
+    const rank = request.backwards ? set.size - from - count : from;
+    storeSortedSet(call, 1, copyToLarge(call.keyspace, set, rank, count), 'zrangestore');
   },
 );
 

@@ -1,13 +1,14 @@
 /** Commands that read members: ZCARD, ZSCORE, ZMSCORE, ZRANK, ZREVRANK, ZCOUNT, ZLEXCOUNT, ZSCAN. */
-import { formatDouble, formatSeventeen } from '../../protocol/bytes/doubles.js';
+import { formatSeventeen } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, wrongArity } from '../../protocol/refusals/common.js';
 import { double, integer, key, keyArg, pattern, text, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
 import { LargeSortedSet } from './large.js';
+import type { PackedSortedSet } from './packed.js';
 import { type MemberRange, readLexRange, readScoreRange, spanOf } from './range-bounds.js';
-import type { ScoredMemberVisitor, SortedSet } from './sorted-set.js';
+import type { MemberTest, SortedSet } from './sorted-set.js';
 import { readSortedSet } from './value.js';
 
 const zcard = command(
@@ -185,17 +186,29 @@ const zscan = command(
     const options = readScanOptions(call, 3, 'zset');
     const header = reply.defer();
     let count = 0;
-    // Valkey formats the scores of large and small sets differently.
-    const format = set instanceof LargeSortedSet ? formatSeventeen : formatDouble;
-    const visit: ScoredMemberVisitor = (bytes, start, end, score) => {
-      if (!matchesPattern(call, options, bytes, start, end)) return;
+    /** Returns whether the member's score must follow. */
+    const addMember: MemberTest = (bytes, start, end) => {
+      if (!matchesPattern(call, options, bytes, start, end)) return false;
       reply.bulk(bytes, start, end);
-      if (!options.namesOnly) reply.latin1(format(score));
       count += options.namesOnly ? 1 : 2;
+      return !options.namesOnly;
     };
     let next = 0;
-    if (set instanceof LargeSortedSet) next = set.scan(cursor, options.count, visit);
-    else set.walk(0, set.size, false, visit);
+    if (set instanceof LargeSortedSet) {
+      next = set.scan(cursor, options.count, (bytes, start, end, score) => {
+        if (addMember(bytes, start, end)) reply.latin1(formatSeventeen(score));
+      });
+    } else {
+      // Valkey replies with the scores of a small set as they are stored.
+      const { listpack } = set as PackedSortedSet;
+      for (let p = listpack.first(); p !== 0; p = listpack.next(p)) {
+        listpack.readText(p);
+        p = listpack.next(p);
+        if (!addMember(listpack.source, listpack.start, listpack.end)) continue;
+        listpack.readText(p);
+        reply.bulk(listpack.source, listpack.start, listpack.end);
+      }
+    }
     reply.resolveScan(header, next, count);
   },
   { takesFastPath: true },

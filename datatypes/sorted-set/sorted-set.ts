@@ -19,8 +19,12 @@ export type ScoreTest = (score: number) => boolean;
 
 export interface SortedSet {
   readonly size: number;
-  /** The score of member `bytes[start, end)`; NaN when it does not exist. The next methods refer to this member. */
-  find(bytes: Uint8Array, start: number, end: number): number;
+  /**
+   * The score of member `bytes[start, end)`; NaN when it does not exist. The next methods refer to this member.
+   *
+   * @param hash - The member's, if the caller knows it.
+   */
+  find(bytes: Uint8Array, start: number, end: number, hash?: number): number;
   /** Adds a member that `find` has just not found. */
   insert(bytes: Uint8Array, start: number, end: number, score: number): void;
   /** Changes the score of the member that `find` has just found. */

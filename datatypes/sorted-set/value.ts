@@ -143,10 +143,16 @@ export function enlarge(keyspace: Keyspace, ref: Ref, packed: PackedSortedSet): 
   return large;
 }
 
-/** Copies a set to a large one. Of duplicate members, as in untrusted payloads, the first counts. */
-export function copyToLarge(keyspace: Keyspace, set: SortedSet): LargeSortedSet {
+/** Copies a set, or some ranks of it, to a large one. Of duplicate members, as in untrusted payloads, the first counts. */
+export function copyToLarge(
+  keyspace: Keyspace,
+  set: SortedSet,
+  rank = 0,
+  count = set.size,
+): LargeSortedSet {
   return newLargeSet(keyspace, (large) => {
-    set.walk(0, set.size, false, (bytes, start, end, score) => {
+    if (set instanceof LargeSortedSet) return large.shareRange(set, rank, count);
+    set.walk(rank, count, false, (bytes, start, end, score) => {
       if (Number.isNaN(large.find(bytes, start, end))) large.insert(bytes, start, end, score);
     });
   });
@@ -160,7 +166,8 @@ export interface EncodedValue {
 
 /** Makes a large set a value, as a listpack if the limits allow. The caller must not use the set afterwards. */
 export function encodeSortedSet(keyspace: Keyspace, large: LargeSortedSet): EncodedValue {
-  if (!mayBePacked(keyspace, large.size, large.longest())) {
+  // The size is checked first, because `longest` reads every member.
+  if (!mayBePacked(keyspace, large.size, 0) || !mayBePacked(keyspace, 0, large.longest())) {
     return { encoding: Encoding.skiplist, value: large.head };
   }
   const packed = packedSetOf(keyspace).create(large.elementBytes);

@@ -1,15 +1,16 @@
 /**
  * Sorts indexes by the numbers that they stand for.
  *
- * A radix sort goes through the numbers' bits, eleven at a time from the lowest on: six passes at most, however many
+ * A radix sort goes through the numbers' bits, a digit at a time from the lowest on: eight passes at most, however many
  * numbers there are. Bits that all numbers share need no pass, and integers share most of them. For few numbers, or the
  * few least of many, a heap is faster.
  * Source: LSD radix sort and heapsort, D. Knuth, "The Art of Computer Programming", volume 3, 5.2.5 and 5.2.3.
  */
 import { fewNumbers } from '../../protocol/bytes/byte-views.js';
 
-const DIGIT_BITS = 11;
-const DIGITS = 1 << DIGIT_BITS;
+const WIDE_DIGIT_BITS = 11;
+/** For fewer numbers than a wide digit has values. */
+const NARROW_DIGIT_BITS = 8;
 const SIGN = 0x8000_0000;
 /** For fewer numbers a heap is faster. */
 const MIN_RADIX_ITEMS = 256;
@@ -29,6 +30,7 @@ export function sortedIndexes(
   compareEqual: IndexComparer,
   count = numbers.length,
 ): Uint32Array {
+  if (isAscending(numbers)) return indexesBelow(count);
   if (numbers.length < MIN_RADIX_ITEMS || count * HEAP_SHARE < numbers.length) {
     return leastByHeap(numbers.length, count, (one, other) => {
       const a = numbers[one]!;
@@ -49,6 +51,18 @@ export function sortedIndexes(
   return order.subarray(0, count);
 }
 
+/** IDs and timestamps often are. */
+function isAscending(numbers: Float64Array): boolean {
+  for (let i = 1; i < numbers.length; i++) if (numbers[i - 1]! >= numbers[i]!) return false;
+  return true;
+}
+
+export function indexesBelow(count: number): Uint32Array {
+  const indexes = fewNumbers(Uint32Array, count);
+  for (let i = 0; i < count; i++) indexes[i] = i;
+  return indexes;
+}
+
 /** Whether the item at one index comes before that at another. */
 type IsBefore = (one: number, other: number) => boolean;
 
@@ -56,8 +70,7 @@ type IsBefore = (one: number, other: number) => boolean;
  * Returns the first `count` of all indexes below `total`. The heap has the first ones so far, the last of them on top.
  */
 function leastByHeap(total: number, count: number, isBefore: IsBefore): Uint32Array {
-  const heap = fewNumbers(Uint32Array, count);
-  for (let i = 0; i < count; i++) heap[i] = i;
+  const heap = indexesBelow(count);
   for (let i = (count >>> 1) - 1; i >= 0; i--) siftDown(heap, count, i, heap[i]!, isBefore);
   for (let i = count; i < total && count > 0; i++) {
     if (isBefore(i, heap[0]!)) siftDown(heap, count, 0, i, isBefore);
@@ -89,51 +102,53 @@ function siftDown(
 }
 
 function orderByBits(keys: Uint32Array): Uint32Array {
-  let order = new Uint32Array(keys.length / 2);
-  for (let i = 0; i < order.length; i++) order[i] = i;
-  let next = new Uint32Array(order.length);
-  const counts = new Uint32Array(DIGITS);
-  for (let bit = 0; bit < 64; bit += DIGIT_BITS) {
-    if (!countDigits(keys, bit, counts)) continue;
-    for (let i = 0; i < order.length; i++) {
-      const digit = digitOf(keys, order[i]!, bit);
-      next[counts[digit]!++] = order[i]!;
+  let order = indexesBelow(keys.length / 2);
+  let next: Uint32Array = fewNumbers(Uint32Array, order.length);
+  const digitBits = order.length < 2 ** WIDE_DIGIT_BITS ? NARROW_DIGIT_BITS : WIDE_DIGIT_BITS;
+  const counts = fewNumbers(Uint32Array, 1 << digitBits);
+  const mask = counts.length - 1;
+  for (let word = 0; word < 2; word++) {
+    for (let varying = varyingBits(keys, word); varying !== 0; ) {
+      const shift = 31 - Math.clz32(varying & -varying);
+      varying &= ~(mask << shift);
+      countDigits(keys, word, shift, counts);
+      for (let i = 0; i < order.length; i++) {
+        const index = order[i]!;
+        next[counts[(keys[2 * index + word]! >>> shift) & mask]!++] = index;
+      }
+      [order, next] = [next, order];
     }
-    [order, next] = [next, order];
   }
   return order;
 }
 
 /** Turns each number into two unsigned words, low and high, that have the same order. -0 and 0 are equal. */
 function keysOf(numbers: Float64Array): Uint32Array {
-  const keys = new Uint32Array(numbers.map((number) => number + 0).buffer);
+  const keys = new Uint32Array(numbers.slice().buffer);
   for (let i = 0; i < keys.length; i += 2) {
-    const isNegative = keys[i + 1]! >= SIGN;
+    const isNegative = numbers[i >>> 1]! < 0;
     keys[i] = isNegative ? ~keys[i]! : keys[i]!;
-    keys[i + 1] = isNegative ? ~keys[i + 1]! : keys[i + 1]! ^ SIGN;
+    keys[i + 1] = isNegative ? ~keys[i + 1]! : keys[i + 1]! | SIGN;
   }
   return keys;
 }
 
-function digitOf(keys: Uint32Array, index: number, bit: number): number {
-  const low = keys[index * 2]!;
-  const high = keys[index * 2 + 1]!;
-  if (bit >= 32) return (high >>> (bit - 32)) & (DIGITS - 1);
-  const upper = bit + DIGIT_BITS > 32 ? high << (32 - bit) : 0;
-  return ((low >>> bit) | upper) & (DIGITS - 1);
+/** The bits of the low or high word that are not the same in all keys. */
+function varyingBits(keys: Uint32Array, word: number): number {
+  let bits = 0;
+  for (let i = word; i < keys.length; i += 2) bits |= keys[i]! ^ keys[word]!;
+  return bits;
 }
 
-/** Sets `counts` to where the numbers with each digit begin. False when all numbers have the same digit. */
-function countDigits(keys: Uint32Array, bit: number, counts: Uint32Array): boolean {
+/** Sets `counts` to where the numbers with each digit begin. */
+function countDigits(keys: Uint32Array, word: number, shift: number, counts: Uint32Array): void {
   counts.fill(0);
-  const total = keys.length / 2;
-  for (let i = 0; i < total; i++) counts[digitOf(keys, i, bit)]!++;
-  if (counts[digitOf(keys, 0, bit)] === total) return false;
+  const mask = counts.length - 1;
+  for (let i = word; i < keys.length; i += 2) counts[(keys[i]! >>> shift) & mask]!++;
   let sum = 0;
-  for (let digit = 0; digit < DIGITS; digit++) {
+  for (let digit = 0; digit <= mask; digit++) {
     const count = counts[digit]!;
     counts[digit] = sum;
     sum += count;
   }
-  return true;
 }

@@ -65,6 +65,26 @@ export class ScoreTree extends ScoreTreeNodes {
     this.insertAtPath(score, element);
   }
 
+  /** Appends elements that are in order, a leaf at a time. @internal */
+  appendAll(added: Uint32Array): void {
+    const { elements, pathNodes, pathSlots } = this;
+    for (let i = 0; i < added.length; ) {
+      this.append(elements.score(added[i]!), added[i++]!);
+      // A root grows with its slots.
+      if (this.height === 0) continue;
+      this.descendToRank(this.size - 1);
+      const leaf = pathNodes[0]!;
+      const slots = this.slotCount(leaf);
+      const count = Math.min(slotsAt(0) - slots, added.length - i);
+      for (let slot = slots; slot < slots + count; slot++, i++)
+        this.write(0, leaf, slot, elements.score(added[i]!), added[i]!);
+      this.setSlotCount(leaf, slots + count);
+      for (let level = 1; level <= this.height; level++)
+        this.addToCount(pathNodes[level]!, pathSlots[level]!, count);
+      this.size += count;
+    }
+  }
+
   /** Inserts elements. That is fastest if each comes before all others, as in an RDB file of Valkey. */
   insertAll(added: readonly Ref[]): void {
     for (let i = 0; i < added.length; ) {
