@@ -145,16 +145,23 @@ export class ReplyValueWriter extends ReplyBuffer {
   }
 
   double(value: number): void {
-    this.room(MAX_HEADER_BYTES + 2 * MAX_DOUBLE);
+    this.room(MAX_HEADER_BYTES + MAX_DOUBLE);
     const { at, buffer } = this;
     if (this.resp === 3) {
       buffer[at] = Mark.double;
       return this.endLine(writeDouble(value, buffer, at + 1));
     }
     if (Number.isSafeInteger(value) && value !== 0) return this.bulkInteger(value);
-    // The header needs the length. So the text is written further on first, and then copied.
-    const start = at + MAX_HEADER_BYTES + MAX_DOUBLE;
-    this.shortBulk(this.view, start, writeDouble(value, buffer, start) - start);
+    // The header needs the length. So the text comes first, after room for a length of two digits.
+    const start = at + '$10\r\n'.length;
+    const end = writeDouble(value, buffer, start);
+    this.view.setInt32(at, SHORT_HEADERS[end - start] as number, true);
+    if (end - start > 9) {
+      buffer[start - 1] = LF;
+      return this.endLine(end);
+    }
+    for (let i = start; i < end; i++) buffer[i - 1] = buffer[i] as number;
+    this.endLine(end - 1);
   }
 
   /** A double given as decimal text, for digits other than the shortest. */

@@ -1,5 +1,5 @@
 /** What a filter's text matches among the names of keys, fields or members. */
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { arrayOfBytes, bytesOfText, literalGlob, runsWithEdges, unescaped } from './text.js';
 
 export interface ScanFilter {

@@ -7,6 +7,7 @@
  * value seen.
  * Source: A. Appleby, MurmurHash2, 64-bit version (public domain).
  */
+import type { ViewedBytes } from '../../protocol/bytes/byte-views.js';
 
 /** Bits of the hash that are the register's index. */
 export const INDEX_BITS = 14;
@@ -36,32 +37,23 @@ function productHigh(high: number, low: number): number {
 /** The lower half of that product, which does not depend on `high`. */
 const productLow = (low: number): number => Math.imul(low, MULTIPLIER_LOW);
 
-/** The four bytes from `at` on as a little-endian word. */
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at] as number) |
-    ((bytes[at + 1] as number) << 8) |
-    ((bytes[at + 2] as number) << 16) |
-    ((bytes[at + 3] as number) << 24)
-  );
-}
-
-/** As `wordAt`, with zeros in place of the bytes from `end` on. */
-function lastWordAt(bytes: Uint8Array, at: number, end: number): number {
+/** The four bytes from `at` on as a little-endian word, with zeros in place of those from `end` on. */
+function wordAt(bytes: Uint8Array, at: number, end: number): number {
   let word = 0;
   for (let i = Math.min(end, at + 4) - 1; i >= at; i--) word = (word << 8) | (bytes[i] as number);
   return word;
 }
 
 /** Hashes element `bytes[start, end)`. Returns `register | value << INDEX_BITS`. */
-export function hashElement(bytes: Uint8Array, start: number, end: number): number {
+export function hashElement(bytes: ViewedBytes, start: number, end: number): number {
+  const { view } = bytes;
   const length = end - start;
   let low = SEED ^ productLow(length);
   let high = productHigh(0, length);
   let at = start;
   for (const whole = end - (length & 7); at < whole; at += 8) {
-    const low1 = wordAt(bytes, at);
-    const high1 = wordAt(bytes, at + 4);
+    const low1 = view ? view.getInt32(at, true) : wordAt(bytes, at, end);
+    const high1 = view ? view.getInt32(at + 4, true) : wordAt(bytes, at + 4, end);
     let high2 = productHigh(high1, low1);
     const low2 = productLow(low1) ^ (high2 >>> MIX_SHIFT);
     high2 = productHigh(high2, low2);
@@ -71,8 +63,8 @@ export function hashElement(bytes: Uint8Array, start: number, end: number): numb
     low = productLow(low);
   }
   if (at < end) {
-    low ^= lastWordAt(bytes, at, end);
-    if (end - at > 4) high ^= lastWordAt(bytes, at + 4, end);
+    low ^= wordAt(bytes, at, end);
+    if (end - at > 4) high ^= wordAt(bytes, at + 4, end);
     high = productHigh(high, low);
     low = productLow(low);
   }

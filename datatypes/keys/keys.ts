@@ -1,6 +1,6 @@
 /** Commands for keys of any type: DEL, UNLINK, EXISTS, TOUCH, TYPE, RANDOMKEY, KEYS. */
 
-import { globMatch, literalEnd } from '../../protocol/bytes/bytes.js';
+import { globMatch, literalEnd } from '../../protocol/bytes/glob.js';
 import { key, keyArg, pattern } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';

@@ -4,7 +4,7 @@
  * A cursor is a 32-bit position in the order of hashes (see Dict), at which the next call continues.
  */
 
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { parseLenientUint64 } from '../../protocol/bytes/numbers.js';
 import { REPEATED_SLOT, SLOT_OUT_OF_RANGE } from '../../protocol/refusals/cluster-commands.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';

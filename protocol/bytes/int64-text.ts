@@ -91,7 +91,7 @@ function upperWord(approximation: number, low: number): number {
 export function writeInt64Text(rounded: number, low: number, into: Uint8Array, at: number): number {
   if (Number.isSafeInteger(rounded)) return writeInteger(rounded, into, at);
   const sign = rounded < 0 ? -1 : 1;
-  const billions = Math.floor(Math.abs(rounded) / BILLION);
+  const billions = Math.floor(Math.abs(rounded) * (1 / BILLION));
   const rest = (Math.imul(sign, low) - Math.imul(billions, BILLION)) | 0;
   // The estimate of the billions may be off by one.
   const carry = Number(rest >= BILLION) - Number(rest < 0);

@@ -142,12 +142,22 @@ export function writeInteger(value: number, into: Uint8Array, at: number): numbe
   return middle + 9;
 }
 
+/** The two digits of each number below 100, the first in the upper byte. */
+const DIGIT_PAIRS = Uint16Array.from(
+  { length: 100 },
+  (_, i) => ((ZERO + Math.floor(i / 10)) << 8) | (ZERO + (i % 10)),
+);
+
 /** Fills `into[start, end)` with the last digits of an integer of 31 bits. */
 export function writeDigits(value: number, into: Uint8Array, start: number, end: number): void {
-  let rest = value;
-  for (let i = end - 1; i >= start; i--) {
-    const quotient = (rest / 10) | 0;
-    into[i] = ZERO + (rest - quotient * 10);
+  let rest = value | 0;
+  let i = end - 1;
+  for (; i > start; i -= 2) {
+    const quotient = (rest / 100) | 0;
+    const pair = DIGIT_PAIRS[rest - Math.imul(quotient, 100)] as number;
+    into[i] = pair;
+    into[i - 1] = pair >> 8;
     rest = quotient;
   }
+  if (i === start) into[i] = ZERO + (rest % 10);
 }

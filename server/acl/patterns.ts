@@ -1,5 +1,6 @@
 /** The glob patterns of a selector: which keys it allows to read and to write, and which channels. */
-import { globMatch, latin1 } from '../../protocol/bytes/bytes.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { TextMap, TextSet } from '../../protocol/bytes/text-map.js';
 import { KeyAccess } from '../command-table/keys.js';
 import { hasBlanks, InvalidRule, RuleFault } from './invalid-rule.js';

@@ -1,4 +1,6 @@
 /** A client in one line, as CLIENT LIST, CLIENT INFO and the log show it. */
+
+import { withView } from '../../protocol/bytes/byte-views.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { WaitingOutput } from './reply-buffers.js';
@@ -8,7 +10,7 @@ import { memoryOf } from './state/memory.js';
 import { countOf } from './state/subscriptions.js';
 
 const REDACTED = '*redacted*';
-const USUAL_LINE_BYTES = 512;
+export const USUAL_LINE_BYTES = 512;
 
 /**
  * The letters of a client's state, in Valkey's order; `N` when there is nothing to say.
@@ -78,44 +80,57 @@ export function writeClient(
   usage: ClientUsage,
   redacted = false,
 ): void {
-  const { identity, login, stats } = client;
-  line.text(`${connectionPart(client)} name=`);
-  line.text(redacted ? REDACTED : untilZero(identity.name));
-  line.text(` ${statePart(client, usage)} user=${redacted ? REDACTED : login.name}`);
-  line.text(` redir=${client.tracking?.redirection ?? -1} resp=${client.resp} lib-name=`);
-  line.text(untilZero(identity.libraryName));
-  line.text(' lib-ver=');
-  line.text(untilZero(identity.libraryVersion));
-  line.text(` tot-net-in=${stats.netInputBytes} tot-net-out=${stats.netOutputBytes}`);
-  line.text(` tot-cmds=${stats.commandsProcessed}`);
+  line.text(connectionPart(client));
+  for (const { label, read } of LABELED_FIELDS) {
+    line.copy(label, 0, label.length);
+    const value = read(client, usage, redacted);
+    if (typeof value === 'number') line.integer(value);
+    else line.text(value);
+  }
 }
 
-function statePart(client: Client, usage: ClientUsage): string {
-  const { nowMs, argumentBytes, output, streamBytes } = usage;
-  const { input, stats, transaction } = client;
-  return [
-    `age=${secondsBetween(stats.connectedAtMs, nowMs)}`,
-    `idle=${secondsBetween(stats.lastInteractionAtMs, nowMs)}`,
-    `flags=${clientFlags(client)}`,
-    `capa=${clientCapabilities(client)}`,
-    `db=${client.db.id}`,
-    `sub=${countOf(client, 'channel')} psub=${countOf(client, 'pattern')}`,
-    `ssub=${countOf(client, 'shardChannel')}`,
-    `multi=${transaction?.queue.length ?? -1} watch=${transaction?.watched.length ?? 0}`,
-    `qbuf=${input.unreadBytes}`,
-    `qbuf-free=${input.bytes.length - input.end}`,
-    `argv-mem=${argumentBytes || (input.partial?.argumentBytes ?? 0)}`,
-    `multi-mem=${transaction?.queue.memoryBytes ?? 0}`,
-    `rbs=${client.output.bufferBytes}`,
-    `rbp=${client.output.peakBytes}`,
-    `obl=${output.bufferedBytes}`,
-    `oll=${output.listedBlocks}`,
-    `omem=${output.listedBytes}`,
-    `tot-mem=${memoryOf(client) + argumentBytes + streamBytes}`,
-    `events=${client.output.unsentBytes > 0 ? 'rw' : 'r'}`,
-    `cmd=${stats.lastCommand?.spec.name ?? 'NULL'}`,
-  ].join(' ');
-}
+type Field = (client: Client, usage: ClientUsage, redacted: boolean) => string | number;
+
+const FIELDS: Readonly<Record<string, Field>> = {
+  name: ({ identity }, _, redacted) => (redacted ? REDACTED : untilZero(identity.name)),
+  age: ({ stats }, { nowMs }) => secondsBetween(stats.connectedAtMs, nowMs),
+  idle: ({ stats }, { nowMs }) => secondsBetween(stats.lastInteractionAtMs, nowMs),
+  flags: (client) => clientFlags(client),
+  capa: (client) => clientCapabilities(client),
+  db: (client) => client.db.id,
+  sub: (client) => countOf(client, 'channel'),
+  psub: (client) => countOf(client, 'pattern'),
+  ssub: (client) => countOf(client, 'shardChannel'),
+  multi: ({ transaction }) => transaction?.queue.length ?? -1,
+  watch: ({ transaction }) => transaction?.watched.length ?? 0,
+  qbuf: ({ input }) => input.unreadBytes,
+  'qbuf-free': ({ input }) => input.bytes.length - input.end,
+  'argv-mem': ({ input }, { argumentBytes }) =>
+    argumentBytes || (input.partial?.argumentBytes ?? 0),
+  'multi-mem': ({ transaction }) => transaction?.queue.memoryBytes ?? 0,
+  rbs: (client) => client.output.bufferBytes,
+  rbp: (client) => client.output.peakBytes,
+  obl: (_, { output }) => output.bufferedBytes,
+  oll: (_, { output }) => output.listedBlocks,
+  omem: (_, { output }) => output.listedBytes,
+  'tot-mem': (client, { argumentBytes, streamBytes }) =>
+    memoryOf(client) + argumentBytes + streamBytes,
+  events: (client) => (client.output.unsentBytes > 0 ? 'rw' : 'r'),
+  cmd: ({ stats }) => stats.lastCommand?.spec.name ?? 'NULL',
+  user: ({ login }, _, redacted) => (redacted ? REDACTED : login.name),
+  redir: (client) => client.tracking?.redirection ?? -1,
+  resp: (client) => client.resp,
+  'lib-name': ({ identity }) => untilZero(identity.libraryName),
+  'lib-ver': ({ identity }) => untilZero(identity.libraryVersion),
+  'tot-net-in': ({ stats }) => stats.netInputBytes,
+  'tot-net-out': ({ stats }) => stats.netOutputBytes,
+  'tot-cmds': ({ stats }) => stats.commandsProcessed,
+};
+
+const LABELED_FIELDS = Object.entries(FIELDS).map(([name, read]) => ({
+  label: withView(Buffer.from(` ${name}=`)),
+  read,
+}));
 
 function connectionPart({ id, transport }: Client): string {
   const remote = transport?.remoteAddress ?? '';

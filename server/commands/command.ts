@@ -2,7 +2,8 @@
 import { type Command, command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { HeapBytes } from '../../datatypes/heap.js';
-import { globMatch, latin1 } from '../../protocol/bytes/bytes.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import {
   INVALID_ARGUMENT_COUNT_FOR_COMMAND,
   INVALID_ARGUMENTS_FOR_COMMAND,

@@ -8,7 +8,7 @@ import {
   versionOfPayload,
   withOlderFooter,
 } from '../../persistence/rdb/dump-payload.js';
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { wrongSubcommandArity } from '../../protocol/refusals/common.js';
 import {
   FUNCTION_FLUSH_MODE,

@@ -2,7 +2,7 @@
 import { command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { Destination } from '../../persistence/propagation.js';
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { PushMessage } from '../../protocol/push.js';
 import { SSUBSCRIBE_NOT_ALLOWED } from '../../protocol/refusals/clients.js';
 import { wrongSubcommandArity } from '../../protocol/refusals/common.js';

@@ -6,7 +6,8 @@
  * file and the command line use `load`, before the server starts.
  */
 
-import { byteString, globMatch, latin1 } from '../../protocol/bytes/bytes.js';
+import { byteString, latin1 } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { LOADING } from '../../protocol/refusals/persistence.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { configSetFailed, unknownParameter } from '../../protocol/refusals/server.js';
@@ -85,6 +86,8 @@ export class Config {
   /** See `allNames`. */
   private listed: { readonly emulate: string; readonly names: readonly FoundName[] } | null = null;
   private readonly listeners = new Map<AnyName, ChangeListener>();
+  /** During a CONFIG SET: the earlier value of each setting that it or a listener has changed. */
+  private replaced: Map<AnyName, Setting<unknown>> | null = null;
   /** Grows with each change of a setting. */
   revision = 0;
 
@@ -290,6 +293,7 @@ export class Config {
 
   private put(name: AnyName, setting: Setting<unknown>): void {
     this.revision++;
+    if (this.replaced?.has(name) === false) this.replaced.set(name, this.settingOf(name));
     this.current.set(name, setting);
     const { values = this.values, field = fieldName(name) } = this.ofModules.get(name) ?? {};
     Object.assign(values, { [field]: setting.value });
@@ -315,7 +319,16 @@ export class Config {
   }
 
   private applyAll(changes: readonly Change[]): Refusal | undefined {
-    const before = new Map(this.current);
+    const before = new Map<AnyName, Setting<unknown>>();
+    this.replaced = before;
+    try {
+      return this.applyOrRollBack(changes, before);
+    } finally {
+      this.replaced = null;
+    }
+  }
+
+  private applyOrRollBack(changes: readonly Change[], before: Settings): Refusal | undefined {
     const listeners = new Map<ChangeListener, Change>();
     for (const change of changes) {
       try {

@@ -86,10 +86,10 @@ export function reduceMaxClients(
 export function warnOfUnusedSettings(
   config: Config,
   log: WarningLog,
-  among: readonly (string | undefined)[] = config.names,
+  among: readonly ReturnType<Config['nameOf']>[] = config.names,
 ): void {
-  for (const name of config.names) {
-    if (!among.includes(name)) continue;
+  for (const name of new Set(among)) {
+    if (name === undefined) continue;
     const { effect, substitutes } = config.parameterOf(name);
     const instead = substitutes?.[config.text(name)];
     if (instead !== undefined) {

@@ -10,7 +10,7 @@ import { openSortedSet } from '../../datatypes/sorted-set/value.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import { NEVER, ValueView } from '../../datatypes/store/entry.js';
 import { dumpValue } from '../../persistence/dump-commands.js';
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
 import { unobserved } from './direct-access.js';

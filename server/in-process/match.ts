@@ -1,5 +1,5 @@
 /** Matches requests by command, key and client, for faults and the command history. */
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import {
   A_STRING,
   eitherOf,

@@ -6,8 +6,8 @@
  */
 
 import { copied } from '../../protocol/bytes/byte-views.js';
-import { globMatch } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { NameMap } from '../../protocol/bytes/name-map.js';
 import { PushMessage } from '../../protocol/push.js';
 import type { Clients } from '../clients/clients.js';

@@ -10,9 +10,9 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { type HeapCache, OLD_BYTES } from '../../datatypes/heap.js';
-import { ByteViews, viewOf } from '../../protocol/bytes/byte-views.js';
+import { ByteViews, copied, withView } from '../../protocol/bytes/byte-views.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
-import { equalWords } from '../../protocol/bytes/compare.js';
+import { equalBytes, equalWords } from '../../protocol/bytes/compare.js';
 import { NameMap } from '../../protocol/bytes/name-map.js';
 import { bytesOf } from '../../scripting/compiler/code-size.js';
 import type { Closure } from '../../scripting/machine/values.js';
@@ -46,7 +46,7 @@ export interface Script {
 
 interface RecentScript {
   readonly script: Script;
-  readonly body: DataView;
+  readonly body: Uint8Array;
 }
 
 export function sha1Of(body: string): string {
@@ -74,9 +74,7 @@ function prefixOf(digits: DataView, at: number): number {
 
 /** Whether the 40 bytes at `at` are the script's SHA-1 in lower case. */
 function isShaOf({ digits }: Script, view: DataView, at: number): boolean {
-  let difference = 0;
-  for (let i = 0; i < SHA_LENGTH; i += 4) difference |= digits.getInt32(i) ^ view.getInt32(at + i);
-  return difference === 0;
+  return equalWords(digits, 0, view, at, SHA_LENGTH);
 }
 
 export class ScriptCache implements HeapCache {
@@ -159,18 +157,14 @@ export class ScriptCache implements HeapCache {
     const length = end - start;
     const slot = length & (RECENT_SLOTS - 1);
     const recent = this.recent[slot];
-    if (
-      recent &&
-      recent.script.body.length === length &&
-      equalWords(recent.body, 0, this.views.of(bytes), start, length)
-    ) {
+    if (recent && equalBytes(recent.body, 0, recent.body.length, bytes, start, end)) {
       if (!recent.script.isPinned) this.fromEval.get(recent.script.sha);
       return recent.script;
     }
     const script = this.findByBody(toLatin1(bytes, start, end));
     // A slot keeps its script: two that took turns in it would copy their bodies at each call.
     if (script !== undefined && recent === null && length <= MAX_RECENT_BYTES) {
-      this.recent[slot] = { script, body: viewOf(latin1(script.body)) };
+      this.recent[slot] = { script, body: withView(copied(bytes, start, end)) };
     }
     return script;
   }

@@ -11,7 +11,7 @@ import { RightsReader } from '../../console/data/rights.js';
 import { Samples } from '../../console/data/samples.js';
 import * as text from '../../console/data/text.js';
 import { joinPages, readFacts, readValue } from '../../console/data/values.js';
-import { globMatch } from '../../protocol/bytes/bytes.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { infoFields } from '../../protocol/info-fields.js';
 import { passwordsIn } from '../../protocol/passwords.js';
 import { Decoder, ReplyError } from '../../protocol/reply-decoder.js';

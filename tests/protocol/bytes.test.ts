@@ -1,7 +1,8 @@
 import t from 'tap';
-import { equalsIgnoreCase, globMatch, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { equalsIgnoreCase, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
 import { compareBytes, equalBytes } from '../../protocol/bytes/compare.js';
+import { globMatch } from '../../protocol/bytes/glob.js';
 import { fc } from '../helpers/properties.js';
 import { needReference } from '../helpers/reference.js';
 

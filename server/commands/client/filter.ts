@@ -27,6 +27,8 @@ type Reader = (call: ServerCall, i: number, negated: boolean) => Test;
 export interface ClientFilter {
   /** By option. A client must pass all tests. If an option is repeated, the last one counts. */
   readonly tests: Map<string, Test>;
+  /** The numbers after ID and NOT-ID, by option. */
+  readonly ids: Map<string, Set<number>>;
   skipSelf: boolean;
 }
 
@@ -58,9 +60,9 @@ const readers: Readonly<Record<string, Reader>> = {
   addr: sameText((client) => client.transport?.remoteAddress ?? ''),
   laddr: sameText((client) => client.transport?.localAddress ?? ''),
   ip: sameText((client) => client.transport?.remoteIp ?? ''),
-  name: sameText((client) => client.identity.name),
-  'lib-name': sameText((client) => client.identity.libraryName),
-  'lib-ver': sameText((client) => client.identity.libraryVersion),
+  name: sameText((client) => untilZero(client.identity.name)),
+  'lib-name': sameText((client) => untilZero(client.identity.libraryName)),
+  'lib-ver': sameText((client) => untilZero(client.identity.libraryVersion)),
   flags: sameLetters('flags', FLAG_LETTERS, clientFlags),
   capa: sameLetters('capa', CAPABILITY_LETTERS, clientCapabilities),
   db(call, i, negated) {
@@ -84,7 +86,7 @@ function sameText(textOf: (client: Client) => string): Reader {
   return (call, i) => {
     const wanted = untilZero(call.text(i));
     // An empty value matches no client: `NAME ""` does not find the clients without a name.
-    return (client) => wanted !== '' && untilZero(textOf(client)) === wanted;
+    return (client) => wanted !== '' && textOf(client) === wanted;
   };
 }
 
@@ -119,14 +121,13 @@ function atLeastSeconds(filter: string, atMs: (client: Client) => number): Reade
  * @param skipSelf - Whether the calling client is left out. SKIPME overrides it.
  */
 export function readClientFilter(call: ServerCall, from: number, skipSelf: boolean): ClientFilter {
-  const filter: ClientFilter = { tests: new Map(), skipSelf };
-  const idsByOption = new Map<string, Set<bigint>>();
+  const filter: ClientFilter = { tests: new Map(), ids: new Map(), skipSelf };
   for (let i = from; i < call.argc; ) {
     const option = call.word(i);
     const takesIds = option === 'id' || option === 'not-id';
     // ID needs no number after other options, as in Valkey.
     if (i + 1 >= call.argc && !(takesIds && i > from)) throw SYNTAX_ERROR;
-    if (takesIds) i = readIds(call, i + 1, filter, option, idsByOption);
+    if (takesIds) i = readIds(call, i + 1, filter, option);
     else {
       readOption(call, i + 1, filter, option);
       i += 2;
@@ -154,33 +155,28 @@ function own(table: Readonly<Record<string, Reader>>, name: string): Reader | un
 }
 
 /** Reads the IDs after ID or NOT-ID. A repeated option adds to them. Returns the index of the next option. */
-function readIds(
-  call: ServerCall,
-  from: number,
-  filter: ClientFilter,
-  option: string,
-  idsByOption: Map<string, Set<bigint>>,
-): number {
-  const ids = idsByOption.get(option) ?? new Set();
-  idsByOption.set(option, ids);
+function readIds(call: ServerCall, from: number, filter: ClientFilter, option: string): number {
+  const ids = filter.ids.get(option) ?? new Set();
+  filter.ids.set(option, ids);
   let i = from;
   for (; i < call.argc; i++) {
     const id = parseBigInt64(call.buffer, call.start(i), call.end(i));
     if (id === null) break;
     if (id <= 0n) throw BAD_CLIENT_ID;
     call.heap.reserve(HeapBytes.setEntry);
-    ids.add(id);
+    ids.add(Number(id));
   }
   const wanted = option === 'id';
-  filter.tests.set(option, (client) => ids.has(BigInt(client.id)) === wanted);
+  filter.tests.set(option, (client) => ids.has(client.id) === wanted);
   return i;
 }
 
 /** The clients that match the filter, in the order in which they connected. */
 export function filteredClients(call: ServerCall, filter: ClientFilter): Client[] {
-  const tests = [...filter.tests.values()];
-  return [...call.server.clients.values()].filter((client) => {
-    if (filter.skipSelf && client === call.client) return false;
-    return tests.every((passes) => passes(client));
-  });
+  const { clients } = call.server;
+  const ids = filter.ids.get('id');
+  let found =
+    ids?.size === 1 ? [...ids].flatMap((id) => clients.get(id) ?? []) : [...clients.values()];
+  for (const passes of filter.tests.values()) found = found.filter(passes);
+  return filter.skipSelf ? found.filter((client) => client !== call.client) : found;
 }

@@ -2,18 +2,18 @@
 import { command } from '../../../datatypes/command/command.js';
 import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import { NO_SUCH_CLIENT } from '../../../protocol/refusals/clients.js';
-import { writeClient } from '../../clients/description.js';
+import { USUAL_LINE_BYTES, writeClient } from '../../clients/description.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ServerCall } from '../../server.js';
 import { filteredClients, readClientFilter } from './filter.js';
 import { KILL_FILTERS, LIST_FILTERS, PRIMARY_TYPE } from './filter-arguments.js';
 
-const INITIAL_BYTES = 1024;
 const LF = 0x0a;
 
 /** Replies with a line for each client. */
 function replyLines(call: ServerCall, clients: readonly Client[]): void {
-  const lines = new GrowingBytes(INITIAL_BYTES);
+  if (clients.length === 0) return call.reply.verbatim('txt', '');
+  const lines = new GrowingBytes(clients.length * USUAL_LINE_BYTES);
   for (const client of clients) {
     writeClient(lines, client, call.server.clients.usageOf(client));
     lines.byte(LF);

@@ -1,6 +1,6 @@
 /** SENTINEL CONFIG: settings of the Sentinel itself. */
 import { command } from '../../../datatypes/command/command.js';
-import { globMatch } from '../../../protocol/bytes/bytes.js';
+import { globMatch } from '../../../protocol/bytes/glob.js';
 import {
   CONFIG_USAGE,
   duplicateSetting,

@@ -1,6 +1,6 @@
 /** SENTINEL MONITOR, REMOVE, RESET and FAILOVER: change which primaries are monitored, and where they are. */
 import { command } from '../../../datatypes/command/command.js';
-import { globMatch } from '../../../protocol/bytes/bytes.js';
+import { globMatch } from '../../../protocol/bytes/glob.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import {
   FAILOVER_RUNNING,
