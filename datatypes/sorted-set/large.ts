@@ -382,7 +382,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
     const relocateElement = (element: Ref): Ref => {
       const hash = dict.hashOf(element);
       dict.relocateSegment(hash, element);
-      const next = arena.relocate(element);
+      const next = arena.relocate(element, true);
       if (next === element) return element;
       dict.replace(hash, element, next);
       arena.release(element);

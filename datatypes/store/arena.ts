@@ -434,13 +434,15 @@ export class Arena extends ArenaMemory {
    * Copies a block whose page is being emptied, and returns the copy. The caller must then replace its references to
    * the block, and release it. Returns the block itself when its page is not being emptied, when it has several owners,
    * or when there is no memory.
+   *
+   * @param unshares - Whether to copy a block with several owners too. Each owner then gets its own copy.
    */
-  relocate(ref: Ref): Ref {
+  relocate(ref: Ref, unshares = false): Ref {
     const page = ref >>> 16;
     if (this.pageState[page] !== PageState.emptying) return ref;
     const from = this.words[page]!;
     const start = (ref & 0xffff) << 2;
-    if (from[start] !== 1) {
+    if (from[start] !== 1 && !unshares) {
       this.relocations.held++;
       return ref;
     }

@@ -4,16 +4,17 @@
  * Arrays that have a view are compared by words, and long ranges natively. Applications' strings often share a long
  * prefix or suffix, so a search should not compare that part each time: see `Needle` and `commonPrefixLength`.
  */
-import { IS_NODE, type ViewedBytes } from './native-copy.js';
+import type { ViewedBytes } from './native-copy.js';
+import { HAS_NODE_BUFFER } from './runtime.js';
 
 /** A call of `Buffer.compare` costs as much as comparing this many bytes by words. Measured with Node 20. */
-export const NATIVE_COMPARE_BYTES = IS_NODE ? 256 : 2 ** 53;
+export const NATIVE_COMPARE_BYTES = HAS_NODE_BUFFER ? 256 : 2 ** 53;
 /** The same for an array without a view, which is compared by bytes. */
 const NATIVE_WITHOUT_VIEW_BYTES = NATIVE_COMPARE_BYTES / 4;
 /** Compared before a native call, because most ranges differ there. */
 const HEAD_BYTES = 16;
 
-const compareNatively: Buffer['compare'] = Buffer.prototype.compare;
+const compareNatively: Buffer['compare'] = globalThis.Buffer?.prototype.compare;
 
 function isLong(a: ViewedBytes, b: ViewedBytes, length: number): boolean {
   if (length < NATIVE_WITHOUT_VIEW_BYTES) return false;

@@ -5,15 +5,14 @@
  * one byte at a time, unless both addresses have the same alignment. That is 15 to 40 times slower than `memcpy`.
  * Node's `Buffer.fill` calls `memcpy` for its pattern, so a pattern that is as long as the range makes a fast copy.
  */
+import { HAS_NODE_BUFFER } from './runtime.js';
 
 /** A byte array with a DataView of all its memory, for arrays whose view is often needed. */
 export interface ViewedBytes extends Uint8Array {
   view?: DataView;
 }
 
-/** Whether this runtime is Node. Bun and Deno have their own implementations of `Buffer`. */
-export const IS_NODE = (process.versions.bun ?? process.versions.deno) === undefined;
-export const COPIES_SHARED_FAST = IS_NODE;
+export const COPIES_SHARED_FAST = HAS_NODE_BUFFER;
 
 /** Below these lengths, the calls of `fill` cost more than they save. */
 const MIN_FILLED_COPY_BYTES = COPIES_SHARED_FAST ? 256 : 2 ** 53;

@@ -2,6 +2,7 @@ import t, { type Test } from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { LargeSortedSet } from '../../datatypes/sorted-set/large.js';
 import { Type } from '../../datatypes/store/entry.js';
+import { dumpPayload } from '../helpers/dump-payload.js';
 import { beginSnapshot, MemorySink } from '../helpers/rdb.js';
 import { refusalOf, type StartedServer, startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
@@ -252,4 +253,11 @@ t.test('ZRANDMEMBER gives each member the same chance', async (t) => {
       [],
     );
   }
+});
+
+t.test('ZSCAN of a small set returns the digits that an older server has stored', async (t) => {
+  const { call } = await startServer(t);
+  const listpack = '\x1f\0\0\0\x02\0\x81a\x02\x930.10000000000000001\x14\xff';
+  await call('RESTORE', 'k', 0, dumpPayload(17, Buffer.from(`\x1f${listpack}`, 'latin1')));
+  t.strictSame(await call('ZSCAN', 'k', 0), ['0', ['a', '0.10000000000000001']]);
 });

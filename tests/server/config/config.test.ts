@@ -93,6 +93,16 @@ t.test('a listener that refuses undoes all changes, and the others are called ag
   t.equal(config.text('maxclients'), '10000');
 });
 
+t.test('a rejected change also undoes what its listener has overridden', async (t) => {
+  const config = new Config();
+  config.onChange('hz', () => {
+    for (const seconds of ['1', '2']) config.override('timeout', seconds);
+    return 'rejected';
+  });
+  config.set([['hz', '50']]);
+  t.strictSame([config.values.hz, config.values.timeout], [10, 0]);
+});
+
 t.test('config.set refuses some parameters during loading', async (t) => {
   const config = new Config();
   const refused = config.set([['appendonly', 'yes']], { loading: true });
