@@ -1,7 +1,6 @@
 import t from 'tap';
 import { Defragmentation } from '../../../server/keyspace/defragmentation.js';
 import { startServer } from '../../helpers/server.js';
-import { until } from '../../helpers/until.js';
 
 /** Every look at the clock takes this long, so a slice ends after a certain number of steps. */
 const LOOK_MS = 0.01;
@@ -133,18 +132,19 @@ t.test('a path hash is moved in steps while it is copied and changed', async (t)
 });
 
 t.test('members that two sorted sets share are moved too', async (t) => {
-  const { call, server } = await startServer(t);
-  const { arena } = server.engine.context;
-  await call(
-    'EVAL',
-    "for i = 1, 20000 do server.call('ZADD', 'a', i % 20, ('v'):rep(999) .. i) end",
-    0,
-  );
-  await call('ZREMRANGEBYSCORE', 'a', 1, 20);
-  await call('ZRANGESTORE', 'b', 'a', 0, -1);
-  const members = (await call('ZRANGE', 'a', 0, -1)).join();
-  const before = arena.reservedBytes;
-  await call('MEMORY', 'PURGE');
-  await until(() => arena.reservedBytes < before / 2);
-  for (const key of ['a', 'b']) t.equal((await call('ZRANGE', key, 0, -1)).join(), members);
+  let membersOf = null;
+  const { relocations, sliceAfter } = await startPass(t, async (call) => {
+    await call(
+      'EVAL',
+      "for i = 1, 20000 do server.call('ZADD', 'a', i % 20, ('v'):rep(999) .. i) end",
+      0,
+    );
+    await call('ZREMRANGEBYSCORE', 'a', 1, 20);
+    await call('ZRANGESTORE', 'b', 'a', 0, -1);
+    membersOf = async (key) => (await call('ZRANGE', key, 0, -1)).join();
+  });
+  const members = await membersOf('a');
+  while (sliceAfter(1) > 0);
+  t.strictSame([relocations.held, relocations.moved > 1000], [0, true]);
+  t.strictSame([await membersOf('a'), await membersOf('b')], [members, members]);
 });
