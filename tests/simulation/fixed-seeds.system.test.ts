@@ -58,6 +58,7 @@ for (const [seed, name] of [
   [7_200_727, 'FT.DROPINDEX in a cluster succeeds with a full heap'],
   [7_380_743, 'a server that exits while the others settle is restarted'],
   [7_530_762, 'a replica gets RESTORE for a database that it lacks'],
+  [18, 'a replica exits after a save has run out of memory'],
 ] as const) {
   t.test(name, LONG_RUN_ONLY, async (t) => {
     t.setTimeout(0);

@@ -185,7 +185,13 @@ export class World implements Site {
     const { config } = server.context;
     this.note(`${machine.name} exits with ${code}`);
     if (code !== 0) {
-      if (!disk.hasFailed) this.fault(`${machine.name} exits with ${code}`);
+      // As in Valkey, a replica exits at the first write after a failed save, whatever made that fail.
+      const isUnsaved =
+        machine.hasLackedMemory &&
+        machine.isReplica &&
+        server.rdbSave.refusesWrites &&
+        !config.values.replicaIgnoreDiskWriteErrors;
+      if (!disk.hasFailed && !isUnsaved) this.fault(`${machine.name} exits with ${code}`);
       return this.kill(machine, false);
     }
     const kinds = [
