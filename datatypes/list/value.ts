@@ -337,21 +337,13 @@ function removeFrom(
   stop: number,
 ): number {
   let removed = 0;
-  if (fromTail) {
-    for (let p = listpack.last(); p !== 0 && removed < most; ) {
-      const before = listpack.previous(p);
-      if (listpack.equals(p, bytes, start, stop)) {
-        listpack.remove(p);
-        removed++;
-      }
-      p = before;
-    }
-    return removed;
-  }
-  let p = listpack.find(listpack.first(), bytes, start, stop, 0);
-  while (p !== 0 && removed < most) {
-    p = listpack.find(listpack.remove(p), bytes, start, stop, 0);
-    removed++;
+  for (let p = fromTail ? listpack.endPosition : listpack.first(); removed < most; removed++) {
+    const found = fromTail
+      ? listpack.findBefore(p, bytes, start, stop)
+      : listpack.find(p, bytes, start, stop, 0);
+    if (found === 0) break;
+    const next = listpack.remove(found);
+    p = fromTail ? found : next;
   }
   return removed;
 }

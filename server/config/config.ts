@@ -293,7 +293,8 @@ export class Config {
 
   private put(name: AnyName, setting: Setting<unknown>): void {
     this.revision++;
-    if (this.replaced?.has(name) === false) this.replaced.set(name, this.settingOf(name));
+    if (this.replaced?.has(name) === false)
+      this.replaced.set(name, this.current.get(name) ?? setting);
     this.current.set(name, setting);
     const { values = this.values, field = fieldName(name) } = this.ofModules.get(name) ?? {};
     Object.assign(values, { [field]: setting.value });

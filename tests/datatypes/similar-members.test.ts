@@ -31,6 +31,9 @@ t.test('lists, sets and hashes tell them apart', async (t) => {
     );
     t.strictSame((await call('SMEMBERS', 'set')).sort(), members.toSorted());
     t.strictSame(await call('HKEYS', 'hash'), members);
+    await call('RPUSH', 'list', members[1]);
+    t.equal(await call('LREM', 'list', -3, members[1]), 2);
+    t.strictSame(await call('LRANGE', 'list', 0, -1), members.toSpliced(1, 1));
   }
 });
 

@@ -198,8 +198,6 @@ export class ListCursor {
       this.read();
       return target.equals(this.source, this.start, this.end);
     }
-    listpack.read(position);
-    if (!listpack.isInteger) return target.equals(listpack.source, listpack.start, listpack.end);
-    return this.isTargetInteger && listpack.equalsInteger(position, this.targetInteger);
+    return listpack.matches(position, target, this.isTargetInteger ? this.targetInteger : null);
   }
 }

@@ -213,6 +213,24 @@ export class Listpack extends PackedContents {
     return this.findLong(p, bytes, start, end, skip);
   }
 
+  /** As `find`, backwards from the element before `p`. @internal */
+  findBefore(p: number, bytes: Uint8Array, start: number, end: number): number {
+    const needle = new Needle(bytes, start, end);
+    const isInteger = this.value.parse(bytes, start, end);
+    for (let at = this.previous(p); at !== 0; at = this.previous(at)) {
+      if (this.matches(at, needle, isInteger ? this.value : null)) return at;
+    }
+    return 0;
+  }
+
+  /** As `equals`, in a search. @param integer - The needle's value, if it is an int64. @internal */
+  matches(p: number, needle: Needle, integer: Int64 | null): boolean {
+    if (!isText(this.bytes[this.base + p]!))
+      return integer !== null && this.equalsInteger(p, integer);
+    this.read(p);
+    return needle.equals(this.source, this.start, this.end);
+  }
+
   /** As `find`, for the integer of `chooseForm`. */
   private findInteger(p: number, skip: number): number {
     const { base, bytes, value } = this;
@@ -225,8 +243,8 @@ export class Listpack extends PackedContents {
     return 0;
   }
 
-  /** Whether the element at `p` is stored as this integer. @internal */
-  equalsInteger(p: number, value: Int64): boolean {
+  /** Whether the element at `p` is stored as this integer. */
+  private equalsInteger(p: number, value: Int64): boolean {
     const at = this.base + p;
     const first = this.bytes[at]!;
     if (first === INT64 ? this.view.getInt32(at + 1, true) !== value.low : isText(first))
