@@ -3,6 +3,7 @@ import { key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
+import { BlockMixer, MIN_MIXED_BYTES } from './block-mixer.js';
 import { hashElement, INDEX_BITS, REGISTERS } from './element-hash.js';
 import { pfdebug, pfselftest } from './pfdebug.js';
 import { asHyperLogLog, estimateRegisters, HyperLogLog, newRegisters } from './value.js';
@@ -34,7 +35,9 @@ const pfadd = command(
     let i = 2;
     try {
       for (; i < call.argc; i++) {
-        const place = hashElement(call.buffer, call.start(i), call.end(i));
+        const mixer =
+          call.length(i) < MIN_MIXED_BYTES ? undefined : call.keyspace.singleton(BlockMixer);
+        const place = hashElement(call.buffer, call.start(i), call.end(i), mixer);
         if (value.raise(place & (REGISTERS - 1), place >>> INDEX_BITS)) changes++;
       }
     } finally {

@@ -8,6 +8,7 @@
  * Source: A. Appleby, MurmurHash2, 64-bit version (public domain).
  */
 import type { ViewedBytes } from '../../protocol/bytes/byte-views.js';
+import type { BlockMixer } from './block-mixer.js';
 
 /** Bits of the hash that are the register's index. */
 export const INDEX_BITS = 14;
@@ -45,13 +46,25 @@ function wordAt(bytes: Uint8Array, at: number, end: number): number {
 }
 
 /** Hashes element `bytes[start, end)`. Returns `register | value << INDEX_BITS`. */
-export function hashElement(bytes: ViewedBytes, start: number, end: number): number {
+export function hashElement(
+  bytes: ViewedBytes,
+  start: number,
+  end: number,
+  mixer?: BlockMixer,
+): number {
   const { view } = bytes;
   const length = end - start;
   let low = SEED ^ productLow(length);
   let high = productHigh(0, length);
   let at = start;
-  for (const whole = end - (length & 7); at < whole; at += 8) {
+  const whole = end - (length & 7);
+  const mixed = mixer?.mix(low, high, bytes, start, whole);
+  if (mixed) {
+    low = mixed.getInt32(0, true);
+    high = mixed.getInt32(4, true);
+    at = whole;
+  }
+  for (; at < whole; at += 8) {
     const low1 = view ? view.getInt32(at, true) : wordAt(bytes, at, end);
     const high1 = view ? view.getInt32(at + 4, true) : wordAt(bytes, at + 4, end);
     let high2 = productHigh(high1, low1);

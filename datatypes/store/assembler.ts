@@ -152,6 +152,7 @@ export const int64 = {
   /** The number of bits that are 1. */
   ones: [0x7b],
   add: [0x7c],
+  multiply: [0x7e],
   xor: [0x85],
   shiftRight: [0x88],
 } as const;

@@ -1,9 +1,11 @@
 import t from 'tap';
+import { BlockMixer } from '../../datatypes/hyperloglog/block-mixer.js';
 import { hashElement } from '../../datatypes/hyperloglog/element-hash.js';
 import { DENSE_BYTES, denseRegister, writeDense } from '../../datatypes/hyperloglog/registers.js';
 import { joinRuns } from '../../datatypes/hyperloglog/sparse.js';
 import type { Random } from '../../datatypes/random.js';
 import { BitopsWasm } from '../../datatypes/store/bitops-wasm.js';
+import { withView } from '../../protocol/bytes/byte-views.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
@@ -202,4 +204,12 @@ t.test('PFADD refuses other strings, PFCOUNT a corrupt HyperLogLog', async (t) =
   t.equal(await refusalOf(call('PFCOUNT', 'broken')), broken);
   t.equal(await refusalOf(call('PFMERGE', 'other', 'broken')), broken);
   t.equal(await call('EXISTS', 'other'), 0);
+});
+
+t.test('an element has the same hash by bytes, by words and in WebAssembly', async (t) => {
+  const plain = Uint8Array.from({ length: 100_000 }, (_, i) => (i * i) % 251);
+  const [viewed, mixer] = [withView(Buffer.from(plain)), new BlockMixer()];
+  const ends = [1, 8, 9, 512, 513, 520, 32_768, 32_769, 32_777, 100_000];
+  const hashes = (bytes, by) => ends.map((end) => hashElement(bytes, 1, end, by));
+  t.strictSame([hashes(viewed), hashes(viewed, mixer)], [hashes(plain), hashes(plain)]);
 });
