@@ -13,6 +13,7 @@ export const NATIVE_COMPARE_BYTES = HAS_NODE_BUFFER ? 256 : 2 ** 53;
 const NATIVE_WITHOUT_VIEW_BYTES = NATIVE_COMPARE_BYTES / 4;
 /** Compared before a native call, because most ranges differ there. */
 const HEAD_BYTES = 16;
+const MIN_GROUPED_BYTES = 32;
 
 const compareNatively: Buffer['compare'] = globalThis.Buffer?.prototype.compare;
 
@@ -21,8 +22,8 @@ function isLong(a: ViewedBytes, b: ViewedBytes, length: number): boolean {
   return length >= NATIVE_COMPARE_BYTES || a.view === undefined || b.view === undefined;
 }
 
-/** Returns how many bytes are known to be equal, in whole words. */
-function skipEqualWords(
+/** Returns how many leading bytes are equal, in whole groups of 16. */
+function skipEqualGroups(
   a: DataView,
   aAt: number,
   b: DataView,
@@ -39,8 +40,34 @@ function skipEqualWords(
       (a.getInt32(aAt + i + 12, true) ^ b.getInt32(bAt + i + 12, true));
     if (difference !== 0) break;
   }
-  while (i + 4 <= length && a.getInt32(aAt + i, true) === b.getInt32(bAt + i, true)) i += 4;
   return i;
+}
+
+/**
+ * Compares two ranges of `length` bytes, at least four, from the offset `from` on. Unless they are equal, the result has
+ * the sign of their order, and its magnitude is one more than the offset of the first difference.
+ */
+export function compareWords(
+  a: DataView,
+  aAt: number,
+  b: DataView,
+  bAt: number,
+  length: number,
+  from: number,
+): number {
+  let i = from;
+  if (length - from >= MIN_GROUPED_BYTES) i += skipEqualGroups(a, aAt + i, b, bAt + i, length - i);
+  // The last word may overlap the one before it.
+  for (const last = length - 4; ; i += 4) {
+    if (i > last) i = last;
+    const aWord = a.getUint32(aAt + i);
+    const bWord = b.getUint32(bAt + i);
+    if (aWord !== bWord) {
+      const offset = i + (Math.clz32(aWord ^ bWord) >> 3);
+      return aWord < bWord ? ~offset : offset + 1;
+    }
+    if (i === last) return 0;
+  }
 }
 
 function shortPrefixLength(
@@ -50,7 +77,11 @@ function shortPrefixLength(
   bAt: number,
   length: number,
 ): number {
-  let i = length >= 8 && a.view && b.view ? skipEqualWords(a.view, aAt, b.view, bAt, length) : 0;
+  if (length >= 4 && a.view && b.view) {
+    const order = compareWords(a.view, aAt, b.view, bAt, length, 0);
+    return order === 0 ? length : Math.abs(order) - 1;
+  }
+  let i = 0;
   while (i < length && a[aAt + i] === b[bAt + i]) i++;
   return i;
 }
@@ -120,10 +151,11 @@ export function equalWords(
     for (let i = 0; i < length; i++) if (a.getUint8(aAt + i) !== b.getUint8(bAt + i)) return false;
     return true;
   }
-  // The last word may overlap the one before it.
   const last = length - 4;
-  if (a.getInt32(aAt + last, true) !== b.getInt32(bAt + last, true)) return false;
-  return skipEqualWords(a, aAt, b, bAt, length) > last;
+  let i = length < MIN_GROUPED_BYTES ? 0 : skipEqualGroups(a, aAt, b, bAt, length);
+  for (; i < last; i += 4)
+    if (a.getInt32(aAt + i, true) !== b.getInt32(bAt + i, true)) return false;
+  return a.getInt32(aAt + last, true) === b.getInt32(bAt + last, true);
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Integers as text: parsing and printing without a string in between. */
+import type { ViewedBytes } from './native-copy.js';
 
 const ZERO = 0x30;
 const NINE = 0x39;
@@ -142,22 +143,28 @@ export function writeInteger(value: number, into: Uint8Array, at: number): numbe
   return middle + 9;
 }
 
-/** The two digits of each number below 100, the first in the upper byte. */
-const DIGIT_PAIRS = Uint16Array.from(
-  { length: 100 },
-  (_, i) => ((ZERO + Math.floor(i / 10)) << 8) | (ZERO + (i % 10)),
-);
+/** The four digits of a number below 10,000, as a little-endian word. */
+function fourDigits(value: number): number {
+  const hundreds = (value / 100) | 0;
+  const pairs = hundreds | ((value - Math.imul(hundreds, 100)) << 16);
+  // Divides both pairs by ten: 103 / 1024 is close enough below 100.
+  const tens = (Math.imul(pairs, 103) >> 10) & 0x000f_000f;
+  return tens | ((pairs - Math.imul(tens, 10)) << 8) | 0x3030_3030;
+}
 
 /** Fills `into[start, end)` with the last digits of an integer of 31 bits. */
-export function writeDigits(value: number, into: Uint8Array, start: number, end: number): void {
+export function writeDigits(value: number, into: ViewedBytes, start: number, end: number): void {
+  const { view } = into;
   let rest = value | 0;
-  let i = end - 1;
-  for (; i > start; i -= 2) {
-    const quotient = (rest / 100) | 0;
-    const pair = DIGIT_PAIRS[rest - Math.imul(quotient, 100)] as number;
-    into[i] = pair;
-    into[i - 1] = pair >> 8;
+  let at = end;
+  for (; view !== undefined && at - start >= 4; at -= 4) {
+    const quotient = (rest / 10_000) | 0;
+    view.setInt32(at - 4, fourDigits((rest - Math.imul(quotient, 10_000)) | 0), true);
     rest = quotient;
   }
-  if (i === start) into[i] = ZERO + (rest % 10);
+  while (at > start) {
+    const quotient = (rest / 10) | 0;
+    into[--at] = ZERO + (rest - quotient * 10);
+    rest = quotient;
+  }
 }

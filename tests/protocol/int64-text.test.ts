@@ -1,4 +1,5 @@
 import t from 'tap';
+import { withView } from '../../protocol/bytes/byte-views.js';
 import { formatDouble, parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { exactDigits, grisuDigits } from '../../protocol/bytes/grisu.js';
 import { Int64, isInt64, writeInt64Text } from '../../protocol/bytes/int64-text.js';
@@ -25,7 +26,7 @@ t.test('an int64 is parsed, stored and printed exactly', async (t) => {
     new Int64(),
     new Int64(),
     new DataView(new ArrayBuffer(8)),
-    Buffer.alloc(21),
+    withView(Buffer.alloc(21)),
   ];
   const isRight = (value: bigint) => {
     const text = Buffer.from(`7${value}7`);

@@ -10,7 +10,11 @@ import {
   copyWords,
   LONG_COPY_BYTES,
 } from '../../../protocol/bytes/byte-views.js';
-import { commonPrefixLength } from '../../../protocol/bytes/compare.js';
+import {
+  commonPrefixLength,
+  compareWords,
+  NATIVE_COMPARE_BYTES,
+} from '../../../protocol/bytes/compare.js';
 import type { Arena, Ref } from '../arena.js';
 import type { KeyLayout } from '../dict.js';
 
@@ -79,6 +83,23 @@ export class ScoredElements {
    * @param known - How many leading bytes are known to be equal.
    */
   compare(one: Ref, other: Ref, known = 0): number {
+    const a = this.arena.views[one >>> 16]!;
+    const b = this.arena.views[other >>> 16]!;
+    const aAt = byteOf(one);
+    const bAt = byteOf(other);
+    const length = Math.min(
+      a.getInt32(aAt + LENGTH_BYTE, true),
+      b.getInt32(bAt + LENGTH_BYTE, true),
+    );
+    if (length < 4 || length - known > NATIVE_COMPARE_BYTES)
+      return this.compareAny(one, other, known);
+    return (
+      compareWords(a, aAt + MEMBER_BYTE, b, bAt + MEMBER_BYTE, length, known) ||
+      this.compareAny(one, other, length)
+    );
+  }
+
+  private compareAny(one: Ref, other: Ref, known: number): number {
     const a = this.page(one);
     const b = this.page(other);
     const aAt = this.start(one);
