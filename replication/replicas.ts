@@ -72,11 +72,12 @@ export function isOlderServer({ capaPsync2, version }: Replconf): boolean {
 }
 
 /** The RDB for a replica. Without `capa eof` it gets the file on disk, which never has the older RDB version. */
-function contentsFor(replconf: Replconf): RdbContents {
+function contentsFor(replconf: Replconf, host: ReplicasHost): RdbContents {
   const { parts, capaAnyBackLengths, capaEof, version, isRdbOnly } = replconf;
-  const needsOlderRdb = capaEof && version < FIRST_WITH_NEW_RDB;
-  // A backup tool, such as `valkey-cli --rdb`, gets the back lengths that SAVE writes.
+  // A backup tool, such as `valkey-cli --rdb`, gets the back lengths that SAVE writes, and a version that can hold the data.
   const isBackup = isRdbOnly && version === 0;
+  const needsNewRdb = isBackup && parts === 'all' && host.hasExpiringFields;
+  const needsOlderRdb = capaEof && version < FIRST_WITH_NEW_RDB && !needsNewRdb;
   return {
     version: needsOlderRdb ? OLDER_RDB_VERSION : ALL_CONTENTS.version,
     padsBackLengths: !isBackup && !capaAnyBackLengths && expectsPadding(version),
@@ -139,6 +140,8 @@ export interface ReplicasHost {
   readonly settings: ReplicasSettings;
   /** Whether this server is a replica itself: then `min-replicas-to-write` does not apply. */
   readonly isReplica: boolean;
+  /** The older RDB version has no TTLs of hash fields. @internal */
+  readonly hasExpiringFields: boolean;
   /** Starts a snapshot for these replicas. If it cannot begin now, they are left waiting. */
   startBgsave(replicas: readonly Replica[], target: RdbTarget, contents: RdbContents): void;
   /** Attaches a replica to the running BGSAVE to disk, which began at `offset`. */
@@ -329,7 +332,8 @@ export class Replicas {
       const { rdbTarget, replconf } = replica;
       if (!isStreamKept && !replconf.isRdbOnly) continue;
       const wantsFile =
-        isSame(contentsFor(replconf), contentsFor(first.replconf)) && !replconf.isRdbChannel;
+        isSame(contentsFor(replconf, this.host), contentsFor(first.replconf, this.host)) &&
+        !replconf.isRdbChannel;
       if (rdbTarget === null && wantsFile) this.host.joinBgsave(replica, first.fullResyncOffset);
     }
   }
@@ -346,8 +350,10 @@ export class Replicas {
     );
     const [first] = ready;
     if (first === undefined) return;
-    const contents = contentsFor(first.replconf);
-    const waiting = ready.filter(({ replconf }) => isSame(contentsFor(replconf), contents));
+    const contents = contentsFor(first.replconf, this.host);
+    const waiting = ready.filter(({ replconf }) =>
+      isSame(contentsFor(replconf, this.host), contents),
+    );
     const { replDisklessSync, replDisklessSyncDelay, replDisklessSyncMaxReplicas } =
       this.host.settings;
     const able = waiting.filter(({ replconf }) => replconf.capaEof);

@@ -335,6 +335,11 @@ export class Replication implements ReplicasHost {
     this.freeBacklog();
   }
 
+  /** @internal */
+  get hasExpiringFields(): boolean {
+    return this.context.keyspace.databases.some((one) => one.keysWithVolatileFields.size > 0);
+  }
+
   startBgsave(waiting: readonly Replica[], target: RdbTarget, contents: RdbContents): void {
     const { context, parts } = this;
     const buffer = this.ensureBacklog();

@@ -118,6 +118,8 @@ t.test(
     const functions = await copy('--functions-rdb');
     t.match(functions, /^REDIS0011.*#!lua name=l/s);
     t.equal(functions.includes(KEY_A), false);
+    await server.call('HSETEX', 'h', 'EX', 1000, 'FIELDS', 1, 'expiring', 1);
+    t.match(await copy('--rdb'), /^VALKEY080.*expiring/s, 'unless the data needs a newer one');
   },
 );
 
