@@ -6,7 +6,8 @@ import { openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { type BulkHeader, EOF_MARK_BYTES } from '../../../replication/handshake.js';
+import { BulkReader } from '../../../replication/bulk-reader.js';
+import type { BulkHeader } from '../../../replication/handshake.js';
 import { filePath, newTemporaryName } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
@@ -20,20 +21,17 @@ export class DiskLoad implements RdbReceiver {
   readonly path: string;
   private readonly context: ServerContext;
   private readonly loading: Loading;
-  private readonly header: BulkHeader;
+  private readonly reader: BulkReader;
   /** Where the file stays once it is loaded; null if it is for this sync alone: see `transitFile`. */
   private readonly finalPath: string | null;
   private readonly file: DiskFile;
-  private writtenBytes = 0;
-  /** The last bytes received, to find the EOF mark. */
-  private tail = '';
   /** Whether the old data is gone, at least in part. */
   private hasReplaced = false;
 
   constructor(context: ServerContext, loading: Loading, header: BulkHeader) {
     this.context = context;
     this.loading = loading;
-    this.header = header;
+    this.reader = new BulkReader(header, (bytes) => writeWhole(this.file, bytes));
     const { values } = context.config;
     const { isScratch, path } = transitFile(context, filePath(values, newTemporaryName('', 'rdb')));
     this.finalPath = isScratch ? null : filePath(values, values.dbfilename);
@@ -45,25 +43,15 @@ export class DiskLoad implements RdbReceiver {
   }
 
   take(bytes: Buffer): Buffer | null {
-    const { size, eofMark } = this.header;
-    const ofData = size < 0 ? bytes.length : Math.min(bytes.length, size - this.writtenBytes);
-    this.attempt(
+    return this.attempt(
       'Write error or short write writing to the DB dump file needed for PRIMARY <-> REPLICA synchronization',
-      () => writeWhole(this.file, bytes.subarray(0, ofData)),
+      () => this.reader.take(bytes),
     );
-    this.writtenBytes += ofData;
-    if (size >= 0) return this.writtenBytes < size ? null : bytes.subarray(ofData);
-    // The primary sends nothing after the EOF mark until this server's first REPLCONF ACK.
-    this.tail = (
-      this.tail + bytes.toString('latin1', Math.max(0, bytes.length - EOF_MARK_BYTES))
-    ).slice(-EOF_MARK_BYTES);
-    return this.tail === eofMark ? Buffer.alloc(0) : null;
   }
 
   async prepare(): Promise<void> {
-    const { context, file, header } = this;
+    const { context, file } = this;
     try {
-      if (header.size < 0) file.truncate(this.writtenBytes - EOF_MARK_BYTES);
       await file.syncAsync();
       file.close();
     } catch (error) {
