@@ -3,6 +3,7 @@ import type { ComponentChildren as Children } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { decode } from '../data/decoding.js';
 import { size } from '../data/format.js';
+import { dateOfValue } from '../data/meanings.js';
 import { arrayOfBytes, hexDump, indentedJson, looksBinary, textOf } from '../data/text.js';
 import { Bytes, Choice, Problem, Scroller } from './basics.js';
 
@@ -180,6 +181,12 @@ export function LongBytes({ name, of }: { of: string; name: string }) {
   );
 }
 
+/** The date of a value that looks like a timestamp. */
+export function DateOf({ value }: { value: string }) {
+  const date = dateOfValue(value);
+  return date === '' ? null : <span class="date">{date}</span>;
+}
+
 /** Fields with their values, as of a stream's entry. */
 export function Pairs({ name, of }: { of: readonly (readonly [string, string])[]; name: string }) {
   return (
@@ -190,6 +197,7 @@ export function Pairs({ name, of }: { of: readonly (readonly [string, string])[]
             <LongBytes of={field} name={`${name} field`} />
           </span>{' '}
           <LongBytes of={value} name={`${name} ${field}`} />
+          <DateOf value={value} />
         </div>
       ))}
     </>

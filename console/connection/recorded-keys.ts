@@ -1,4 +1,4 @@
-/** The keys that a report has recorded. */
+/** The keys that a report has recorded of one server. */
 import { globTest } from '../data/filter.js';
 import { counted } from '../data/format.js';
 import type { RecordedKey, Report } from '../data/setup.js';
@@ -11,9 +11,10 @@ export class RecordedKeys implements KeySource {
   private readonly report: Report;
   private readonly byName: ReadonlyMap<string, RecordedKey>;
 
-  constructor(report: Report) {
-    this.report = report;
-    this.byName = new Map(report.keys.map((key) => [`${key.db} ${key.name}`, key]));
+  constructor(report: Report, server: string | undefined) {
+    const keys = report.keys.filter((key) => key.server === server);
+    this.report = { ...report, keys };
+    this.byName = new Map(keys.map((key) => [`${key.db} ${key.name}`, key]));
   }
 
   find(db: number, name: string): RecordedKey | undefined {

@@ -30,9 +30,14 @@ export interface Report {
   readonly droppedKeys: number;
 }
 
-interface Moment {
+interface Origin {
+  /** Which server or cluster, if the report has several with separate keyspaces. */
+  readonly server?: string;
+}
+
+interface Moment extends Origin {
   readonly atMs: number;
-  /** Which node of a cluster; empty for a single server. */
+  /** Which server, and which of its nodes; empty for a single server. */
   readonly node: string;
 }
 
@@ -61,7 +66,7 @@ export interface NoteEvent extends Moment {
 
 export type ReportEvent = CommandEvent | NoteEvent;
 
-export interface RecordedKey extends KeyFacts {
+export interface RecordedKey extends KeyFacts, Origin {
   readonly db: number;
   readonly name: string;
   readonly value: Value;

@@ -201,7 +201,9 @@ export class Gate {
       this.parts.clients.closeNow(client);
     }
     if (!client.limits.authenticated) return NOAUTH;
-    this.parts.dialectCommands.moduleHints.note(request, client.isVersionChecked);
+    // The console probes for modules.
+    if (!client.transport?.isWebSocket)
+      this.parts.dialectCommands.moduleHints.note(request, client.isVersionChecked);
     return this.parts.dialectCommands.unknown(request) ?? unknownCommandOf(request);
   }
 

@@ -200,3 +200,24 @@ t.test('Search shows indexes, and runs queries', WITH_BROWSER, async (t) => {
   await shows(page, 'main', /no index/);
   t.match(page.url(), /#search\/1$/);
 });
+
+t.test('timestamps have dates, and looking causes no warning', WITH_BROWSER, async (t) => {
+  const warnings = [];
+  const { call, page } = await openConsole(t, {
+    modules: [],
+    onWarning: (text) => warnings.push(text),
+  });
+  const ms = Date.UTC(2027, 0, 5, 1, 2, 3, 450);
+  await call('SET', 'string', `${ms / 1000}`);
+  await call('HSET', 'hash', 'at', ms, 'count', 12_345);
+  await call('RPUSH', 'list', `${ms}000000`, 4_155_550_100);
+  await call('XADD', 'stream', '1', 'at', `${ms}000`);
+  await call('ZADD', 'scores', ms, 'a');
+  await call('ZADD', 'bull:mail:delayed', ms * 4096 + 1, 'a');
+  for (const key of ['string', 'hash', 'list', 'stream', 'scores', 'bull:mail:delayed']) {
+    await goTo(page, `#keys/0/${key}`);
+    await shows(page, '.key-view', new RegExp(`${key}.*2027-01-05 01:02:03.450 UTC`));
+    t.notMatch(await page.locator('.key-view').textContent(), /UTC.*UTC|lon, lat/is, key);
+  }
+  t.strictSame(warnings, []);
+});

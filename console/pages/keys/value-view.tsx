@@ -3,10 +3,18 @@ import { useState } from 'preact/hooks';
 import { positionOfScore } from '../../../datatypes/geo/geohash.js';
 import { Empty, Facts, Table } from '../../components/basics.js';
 import { Chart } from '../../components/chart.js';
-import { Content, LongBytes, Pairs, saveFile, WorkButton } from '../../components/content.js';
+import {
+  Content,
+  DateOf,
+  LongBytes,
+  Pairs,
+  saveFile,
+  WorkButton,
+} from '../../components/content.js';
 import { Icon, IconButton } from '../../components/icons.js';
 import { isEditable, type KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
+import { dateOfScore, dateOfValue, isGeohash } from '../../data/meanings.js';
 import { pairsOf } from '../../data/replies.js';
 import type { AllowedActions } from '../../data/rights.js';
 import { dateOfId } from '../../data/streams.js';
@@ -84,6 +92,7 @@ function TextView({ ask, kind, name, rights, text, value, whole }: ValueProps & 
           <Icon name="edit" /> Edit
         </button>
       )}
+      <DateOf value={text} />
       {!isWhole && (
         <span class="muted">
           The first {size(text.length)} of {size(value.length)}.
@@ -94,18 +103,11 @@ function TextView({ ask, kind, name, rights, text, value, whole }: ValueProps & 
   );
 }
 
-/** Times in milliseconds are below this, and all geohashes above, but for a corner of Antarctica. */
-const LEAST_GEOHASH = 1e13;
-
-/** Nothing marks a sorted set as one of GEOADD, so this is a guess by its scores. */
-const isGeohash = ({ cells: [score] }: Row) =>
-  Number.isSafeInteger(Number(score)) && Number(score) >= LEAST_GEOHASH;
-
 function RowsView(props: ValueProps) {
   const { ask, kind, name, rights, type, value } = props;
   const { rows } = value;
   const hasTtl = rows.some(({ ttlMs = -1 }) => ttlMs >= 0);
-  const isGeo = type === 'zset' && rows.every(isGeohash);
+  const isGeo = type === 'zset' && rows.every(({ cells: [score] }) => isGeohash(Number(score)));
   const hasActions = rights.has('edit') || rights.has('remove');
   const columns = [
     ...(isGeo ? ['Score (lon, lat)', 'Member'] : kind.columns),
@@ -113,7 +115,8 @@ function RowsView(props: ValueProps) {
     ...(hasActions ? ['.Actions'] : []),
   ];
   const noteOf = ({ cells: [first = ''] }: Row) => {
-    if (!isGeo) return type === 'stream' || kind.unit === 'sample' ? dateOfId(first) : '';
+    if (type === 'stream' || kind.unit === 'sample') return dateOfId(first);
+    if (!isGeo) return type === 'zset' ? dateOfScore(name, first) : dateOfValue(first);
     const { latitude, longitude } = positionOfScore(Number(first));
     return `${longitude.toFixed(6)}, ${latitude.toFixed(6)}`;
   };
@@ -182,7 +185,10 @@ function Cells({ kind, name, note, row, type, whole }: ValueProps & { row: Row; 
         ) : type === 'stream' ? (
           <Pairs of={pairsOf(rest)} name={title} />
         ) : (
-          <LongBytes of={rest[0] ?? ''} name={title} />
+          <>
+            <LongBytes of={rest[0] ?? ''} name={title} />
+            <DateOf value={rest[0] ?? ''} />
+          </>
         )}
       </td>
     </>

@@ -1,5 +1,5 @@
 /** The report of a test. */
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Badge, Scroller, Tabs } from '../../components/basics.js';
 import { TopBar } from '../../components/frame.js';
 import { useRoute } from '../../components/hooks.js';
@@ -13,7 +13,9 @@ const TABS = { timeline: 'Timeline', keys: 'Data at the end' };
 
 export function ReportPage({ report }: { report: Report }) {
   const [wanted, ...route] = useRoute();
-  const keys = useMemo(() => new RecordedKeys(report), []);
+  const servers = useMemo(() => serversOf(report), []);
+  const [server, setServer] = useState(report.keys[0]?.server ?? servers[0]);
+  const keys = useMemo(() => new RecordedKeys(report, server), [server]);
   const { endMs, events, failure, isClockManual, startMs, title } = report;
   useEffect(() => {
     document.title = `${title} · valkey-ts`;
@@ -21,6 +23,7 @@ export function ReportPage({ report }: { report: Report }) {
   const commands = events?.filter(({ kind }) => kind === 'command').length;
   const summary = [
     commands !== undefined && counted(commands, 'command'),
+    report.droppedEvents > 0 && `${counted(report.droppedEvents, 'earlier event')} dropped`,
     counted(report.keys.length + report.droppedKeys, 'key'),
     events &&
       `${duration(Math.abs(endMs - startMs))}${isClockManual ? " on the test's clock" : ''}`,
@@ -34,6 +37,17 @@ export function ReportPage({ report }: { report: Report }) {
           {failure !== null && <Badge tone="bad">failed</Badge>}
           <h1>{title}</h1>
           <span class="muted">{summary.filter(Boolean).join(' · ')}</span>
+          {tab === 'keys' && servers.length > 0 && (
+            <select
+              aria-label="Server"
+              value={server}
+              onChange={({ currentTarget }) => setServer(currentTarget.value)}
+            >
+              {servers.map((name) => (
+                <option key={name}>{name}</option>
+              ))}
+            </select>
+          )}
         </div>
         {failure && (
           <Scroller label="Why it failed" class="failure">
@@ -42,12 +56,17 @@ export function ReportPage({ report }: { report: Report }) {
         )}
       </section>
       {tab === 'keys' ? (
-        <KeysPage db={Number(route[0]) || 0} selected={route[1]} source={keys} />
+        <KeysPage key={server} db={Number(route[0]) || 0} selected={route[1]} source={keys} />
       ) : (
         <main class="fill">
-          <Timeline report={report} keys={keys} />
+          <Timeline report={report} onServer={setServer} />
         </main>
       )}
     </>
   );
+}
+
+function serversOf({ events, keys }: Report): string[] {
+  const names = new Set([...keys, ...(events ?? [])].flatMap(({ server }) => server ?? []));
+  return [...names].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }

@@ -4,7 +4,7 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Bytes, Empty, Facts, KeyLink, Scroller, TypeTag } from '../../components/basics.js';
 import { moveFocus } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
-import type { RecordedKeys } from '../../connection/recorded-keys.js';
+import { RecordedKeys } from '../../connection/recorded-keys.js';
 import { count, counted, duration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
 import { bytesOfText, textOf } from '../../data/text.js';
@@ -14,10 +14,11 @@ const PAGE = 500;
 
 interface TimelineProps {
   readonly report: Report;
-  readonly keys: RecordedKeys;
+  /** Called with the server of the selected event, to whose data its links lead. */
+  readonly onServer: (server: string | undefined) => void;
 }
 
-export function Timeline({ keys, report }: TimelineProps) {
+export function Timeline({ onServer, report }: TimelineProps) {
   const events = report.events ?? [];
   const [text, setText] = useState('');
   const [onlyKey, setOnlyKey] = useState<string | null>(null);
@@ -64,7 +65,7 @@ export function Timeline({ keys, report }: TimelineProps) {
         {shown && (
           <Details
             report={report}
-            keys={keys}
+            onServer={onServer}
             event={shown}
             onKey={showKey}
             onBack={() => setSelected(null)}
@@ -104,6 +105,7 @@ function Events({ events, onSelect, report, selected }: EventsProps) {
   return (
     <ul
       class={`events ${events[0]?.node ? 'of-cluster' : ''}`}
+      style={{ '--node-width': `${Math.max(...shown.map(({ node }) => node.length))}ch` }}
       ref={box}
       aria-label="Events"
       onKeyDown={(event) => moveFocus(event, 'button')}
@@ -176,7 +178,9 @@ interface DetailsProps extends TimelineProps {
   readonly onBack: () => void;
 }
 
-function Details({ event, keys, onBack, onKey, report }: DetailsProps) {
+function Details({ event, onBack, onKey, onServer, report }: DetailsProps) {
+  const keys = useMemo(() => new RecordedKeys(report, event.server), [event.server]);
+  useLayoutEffect(() => onServer(event.server), [event.server]);
   const isCommand = event.kind === 'command';
   const facts = [
     ['Time', offsetText(event.atMs - report.startMs)],
