@@ -27,7 +27,7 @@ const LATE_CHUNKS = {
   search: ['modules/search/module.ts'],
   timeseries: ['modules/timeseries/module.ts'],
   sketches: ['modules/sketches/module.ts'],
-  exec: ['server/program/exec/exec.ts'],
+  exec: ['server/program/exec/exec.ts', 'server/program/advice.ts'],
   check: ['server/program/check/check.ts'],
   http: ['server/http/http-port.ts'],
   cluster: [

@@ -3,10 +3,14 @@
 
 import { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
-import { PROGRAM_PATH } from './context/own-files.js';
+import { NAME_ARGUMENTS, PROGRAM_NAME } from './context/own-files.js';
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
-import { cliArguments, hasShards, isSwitch } from './program/switches.js';
+import { setProcessName } from './program/process-name.js';
+import { keepPipesBlocking } from './program/standard-streams.js';
+import { cliArguments, hasShards, isSwitch, withHelpSwitch } from './program/switches.js';
+
+keepPipesBlocking();
 
 // By default, this signal makes Node open its debugger to all users of the machine. With this listener it ends the
 // process, as in other programs: the listener runs once, then sends the signal again.
@@ -27,8 +31,11 @@ function actOn(signal: NodeJS.Signals): void {
   if (!process.emit(signal, signal)) process.exit();
 }
 
-async function main(args: readonly string[]): Promise<void> {
-  const forClient = cliArguments(PROGRAM_PATH, args);
+async function main(given: readonly string[]): Promise<void> {
+  // `pkill valkey-ts` is meant for servers, which name themselves.
+  if (/(valkey|redis)-(cli|sentinel|server)$/.test(PROGRAM_NAME)) setProcessName();
+  const args = withHelpSwitch(PROGRAM_NAME, given);
+  const forClient = cliArguments(PROGRAM_NAME, args);
   if (forClient !== undefined) return (await import('./program/cli/cli.js')).cli(forClient);
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
   const launch = await readLaunch();
@@ -65,4 +72,4 @@ function stabilizeSocketOptions(): void {
 if (isSendingBack()) sendSocketsBack();
 else if (process.env.VALKEY_TS_LOOKUP_HELPER === '1' && process.send !== undefined)
   void import('./context/system-lookup.js').then(({ answerLookups }) => answerLookups());
-else void main(process.argv.slice(2));
+else void main(process.argv.slice(2 + NAME_ARGUMENTS.length));

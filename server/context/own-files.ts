@@ -32,8 +32,15 @@ export function ownPath(name: string): string {
 /** Whether this is the one file of `npm run executable`. */
 export const IS_EXECUTABLE = dirname(ownPath('main.js')) === resolve(process.execPath);
 
-/** The path by which the program was called: its name may make it a Sentinel or the client. */
+/** The path by which the program was called. */
 export const PROGRAM_PATH = IS_EXECUTABLE ? process.argv0 : (process.argv[1] ?? process.execPath);
+
+/** As the first argument, this renames the program. The scripts of `exec --programs` have no portable way to set argv[0]. */
+export const NAME_OPTION = '--argv0=';
+/** That argument, if it was given. */
+export const NAME_ARGUMENTS = process.argv.slice(2, 3).filter((one) => one.startsWith(NAME_OPTION));
+/** The name or path that started the program. It may make it a Sentinel or the client. */
+export const PROGRAM_NAME = NAME_ARGUMENTS[0]?.slice(NAME_OPTION.length) ?? PROGRAM_PATH;
 
 /** @throws {MissingFile} When the file cannot be read. */
 export function readOwnFile(name: string): Buffer {

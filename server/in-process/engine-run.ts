@@ -73,6 +73,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
     for (const line of error.logLines) log.output?.warning(line);
     throw log.output === null ? error.cause : error;
   }
+  engine.listener.fixedBy = 'an in-process server keeps the addresses that it was started with';
   member.engine = engine;
   return engine;
 }

@@ -78,9 +78,10 @@ export class Interception implements Interceptor {
   }
 
   /** Begins to record for a report, unless it does. */
-  startRecorder(): void {
+  startRecorder(): Recorder {
     this.recorder ??= new Recorder(this.server);
     this.faults.onChange = (text) => this.recorder?.note(text);
+    return this.recorder;
   }
 
   execute(client: Client, request: Request, entry: CommandEntry | undefined): void {
@@ -89,7 +90,8 @@ export class Interception implements Interceptor {
     if (client.id === INTERNAL_CLIENT_ID && client.transport instanceof LocalConnection) {
       recorder?.command(client, request, entry, this.reader.read(client, request, entry).keys);
     }
-    if ((!isObserved && !faults.anyActive) || isExempt(client)) {
+    const isNeeded = isObserved || recorder !== null || faults.anyActive;
+    if (!isNeeded || isExempt(client)) {
       return server.executor.execute(client, request, entry);
     }
     if (faults.holdWhileFrozen(client)) return;

@@ -57,7 +57,9 @@ import type { LocalNetwork } from './network/local-network.js';
 import type { PlainData } from './plain-values.js';
 import { Ports } from './ports.js';
 import { followFromStart, inSync, resync } from './replica.js';
-import { type Reported, type ReportOptions, writeReport } from './report/report.js';
+import type { Recorder } from './report/recorder.js';
+import type { Reported } from './report/recording.js';
+import { type ReportOptions, writeReport } from './report/report.js';
 import { type InitialState, RESET_OPTIONS, type ResetOptions } from './reset.js';
 import { restore } from './restore.js';
 import { Snapshot } from './snapshot.js';
@@ -496,6 +498,11 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   report(path: string, options: ReportOptions = {}): string {
     return writeReport(path, [this.reported('')], options);
+  }
+
+  /** Records for a report, without the history of `commands`. @internal */
+  startRecorder(): Recorder {
+    return this.interception.startRecorder();
   }
 
   /** @param node - Its name among several servers. @internal */

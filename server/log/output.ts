@@ -5,6 +5,7 @@
  * When the buffer is full, further lines are lost. Once the buffer is written, the log tells how many were lost.
  */
 import { closeSync, constants, fstatSync, openSync, writeSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { blockThread } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import { codeOf } from '../../protocol/thrown.js';
@@ -82,29 +83,43 @@ export class LogOutput implements LogSink {
   }
 }
 
-/** Writes to standard output. */
-export function standardOutput(): LogOutput {
-  const descriptor = openStandardOutput();
-  return new LogOutput((bytes) => writeSync(descriptor, bytes));
+/** Writes to standard output, or with 2 to standard error. */
+export function standardOutput(descriptor: 1 | 2 = 1): LogOutput {
+  return new LogOutput(nonBlockingWriter(descriptor));
 }
 
-/**
- * Opens standard output for writing without blocking. It is a new file description, because other processes that share
- * the pipe or terminal must not become non-blocking too.
- */
-function openStandardOutput(): number {
+/** It uses a new file description, because other processes that share the pipe or terminal must not become non-blocking too. */
+function nonBlockingWriter(shared: number): WriteNow {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
-  // Windows would look for /proc on the current drive.
-  if (process.platform === 'win32') return 1;
   try {
-    // Writing to a file does not block, and a new file description would start at the file's beginning.
-    if (fstatSync(1).isFile()) return 1;
-    return openSync('/proc/self/fd/1', O_WRONLY | O_NONBLOCK | O_NOCTTY);
+    // Windows would look for /proc on the current drive. A file does not block, and would be reopened at its beginning.
+    const isUsable = process.platform === 'win32' || fstatSync(shared).isFile();
+    const own = isUsable
+      ? shared
+      : openSync(`/proc/self/fd/${shared}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
+    return (bytes) => writeSync(own, bytes);
   } catch {
-    // A socket, or not Linux. Reading `process.stdout` makes Node set the descriptor to non-blocking.
-    void process.stdout;
-    return 1;
+    return switchingWriter(shared);
   }
+}
+
+/** A socket cannot be reopened, nor can a pipe outside Linux. It is made non-blocking only during each write. */
+function switchingWriter(fd: number): WriteNow {
+  let handle: { setBlocking?(isBlocking: boolean): void } | undefined;
+  try {
+    handle = Reflect.get(new Socket({ fd, readable: false }), '_handle');
+  } catch {
+    // Neither a socket nor a pipe.
+  }
+  handle?.setBlocking?.(true);
+  return (bytes) => {
+    handle?.setBlocking?.(false);
+    try {
+      return writeSync(fd, bytes);
+    } finally {
+      handle?.setBlocking?.(true);
+    }
+  };
 }
 
 /** Appends to a log file. It is opened for each write, so that it can be rotated: after a move it is created again. */

@@ -1,11 +1,8 @@
-/** The title of the process, which `ps` shows, and its name, by which `pgrep -x` and `pidof` find it. */
-
-import { writeFileSync } from 'node:fs';
-import { basename } from 'node:path';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import type { Config } from '../config/config.js';
 import { BAD_TITLE_TEMPLATE, fillTitle } from '../config/parameters/checks.js';
-import { PROGRAM_PATH } from '../context/own-files.js';
+import { PROGRAM_NAME } from '../context/own-files.js';
+import { setProcessName } from './process-name.js';
 
 /** The sources of the template's variables. */
 export interface TitleParts {
@@ -20,12 +17,7 @@ export interface TitleParts {
 export function nameProcess({ values }: Config, title: string): void {
   // On Linux, Node overwrites the name with the title.
   if (values.setProcTitle) process.title = title;
-  const name = basename(PROGRAM_PATH);
-  try {
-    writeFileSync('/proc/thread-self/comm', name === 'main.js' ? 'valkey-ts' : name);
-  } catch {
-    // Not Linux, or /proc is not mounted: then no tool reads the name.
-  }
+  setProcessName();
 }
 
 /**
@@ -36,7 +28,7 @@ export function nameProcess({ values }: Config, title: string): void {
 export function followTitleTemplate(parts: TitleParts): void {
   const { config } = parts;
   const update = () =>
-    nameProcess(config, fromByteString(processTitle(byteString(PROGRAM_PATH), parts)));
+    nameProcess(config, fromByteString(processTitle(byteString(PROGRAM_NAME), parts)));
   update();
   if (!config.values.setProcTitle) return;
   config.onChange('proc-title-template', () => {

@@ -26,20 +26,19 @@ import {
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
 import { StartRefused, StartupFailure } from '../context/failures.js';
-import { PROGRAM_PATH } from '../context/own-files.js';
+import { PROGRAM_NAME } from '../context/own-files.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
 import { importModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
-import { realPath } from '../redirect/address.js';
 import { runNamedIn } from '../redirect/node-options.js';
 import { reportServer } from '../redirect/run-directory.js';
-import { announceServer } from '../redirect/started-servers.js';
 import { Server } from '../server.js';
 import { unloadedData } from '../startup/nodes.js';
 import { applyPlan, type StartupPlan } from '../startup/plan.js';
+import { advise } from './advice.js';
 import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
@@ -63,6 +62,7 @@ import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
 import { checkedFormat, isExec, isInit } from './switches.js';
 import { isSupervised, Systemd } from './systemd.js';
+import { announceToExec, explainTakenPort } from './under-exec.js';
 
 /** The file with this process's score for Linux's out-of-memory killer. */
 const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
@@ -83,7 +83,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     process.exitCode = await init(given.slice(1));
     return 'ended';
   }
-  const format = checkedFormat(PROGRAM_PATH, given);
+  const format = checkedFormat(PROGRAM_NAME, given);
   if (format !== undefined) {
     process.exitCode = await check(format, given);
     return 'ended';
@@ -92,7 +92,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
   const sources = await configSources(args, launch);
   const config = new Config();
   useContainerDefaults(config);
-  const watches = isSentinel(PROGRAM_PATH, given);
+  const watches = isSentinel(PROGRAM_NAME, given);
   const commands = watches ? sentinelCommands(COMMANDS) : COMMANDS;
   let loaded: LoadedConfiguration;
   try {
@@ -105,6 +105,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     });
   } catch (error) {
     reportConfigError(error, config, launch);
+    advise(given, error);
     return 'ended';
   }
   if (Object.keys(loaded.shardLines).length > 0) return 'shards';
@@ -300,18 +301,6 @@ function isMadeSentinel(
   }
 }
 
-/** Under `valkey-ts exec`, lets requests pass its guard. @returns A function to call when the sockets are open. */
-function announceToExec({ context: { config }, listener }: Server): (() => void) | undefined {
-  const run = runNamedIn(process.env.NODE_OPTIONS);
-  if (run === undefined) return undefined;
-  const list = announceServer(run);
-  const { unixsocket } = config.values;
-  const paths = unixsocket === '' ? [] : [filePath(config.values, unixsocket)];
-  listener.onRebound = () =>
-    list([...listener.tcpSockets, ...paths.map((path) => ({ host: realPath(path), port: 0 }))]);
-  return listener.onRebound;
-}
-
 /** @returns The result of `openPorts`. */
 async function openAllPorts(server: Server): Promise<string[]> {
   const { config, log } = server.context;
@@ -349,6 +338,7 @@ async function open(server: Server, onListening: () => void): Promise<void> {
   } catch (error) {
     if (error instanceof StartRefused) server.context.log.warning(error.message);
     else if (!(error instanceof LoadFailure)) throw error;
+    explainTakenPort(server);
     process.exit(1);
   }
 }

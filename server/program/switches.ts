@@ -3,6 +3,24 @@ import { statSync } from 'node:fs';
 
 const SWITCHES = ['-v', '--version', '-h', '--help', '--licenses', '--check-system'];
 
+export const SUBCOMMANDS = ['cli', 'exec', 'init'];
+
+/** Rewrites `help`, `help exec` and `--help exec`. A configuration file with one of those names comes first. */
+export function withHelpSwitch(program: string, args: readonly string[]): readonly string[] {
+  const [first, topic = ''] = args;
+  if (isClientName(program) || checkedFormat(program, args) !== undefined) return args;
+  const hasTopic = SUBCOMMANDS.includes(topic) && !isConfigFile(topic);
+  // Otherwise `-h` may be the client's host, and a health check with it must not pass.
+  const isShortForm = first === '-h' && hasTopic && args.length === 2;
+  const wantsHelp = first === '--help' || isShortForm || (first === 'help' && !isConfigFile(first));
+  if (!wantsHelp) return args;
+  return hasTopic ? [topic, '--help'] : ['--help'];
+}
+
+export function isClientName(program: string): boolean {
+  return /(^|[\\/])(valkey|redis)-cli(\.\w+)?$/.test(program);
+}
+
 /** Whether the arguments are such a switch. */
 export function isSwitch(args: readonly string[]): boolean {
   const [first = ''] = args;
@@ -28,13 +46,13 @@ export function cliArguments(
   program: string,
   args: readonly string[],
 ): readonly string[] | undefined {
-  if (/(^|[\\/])(valkey|redis)-cli(\.\w+)?$/.test(program)) return args;
+  if (isClientName(program)) return args;
   return args[0] === '--cli' || (args[0] === 'cli' && !isConfigFile('cli'))
     ? args.slice(1)
     : undefined;
 }
 
-function isConfigFile(name: string): boolean {
+export function isConfigFile(name: string): boolean {
   return statSync(name, { throwIfNoEntry: false })?.isDirectory() === false;
 }
 

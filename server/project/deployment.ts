@@ -3,10 +3,12 @@ import { join } from 'node:path';
 import { COMMANDS } from '../commands/index.js';
 import { startNodes } from '../in-process/cluster/start.js';
 import { planOf, planWith } from '../in-process/plan.js';
+import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import {
   type ClusterOptions,
   createSentinel,
+  type ValkeyCluster,
   type ValkeySentinel,
   type ValkeyServer,
 } from '../index.js';
@@ -29,6 +31,7 @@ export class Deployment {
   readonly sentinels: ValkeySentinel[] = [];
   readonly ready: Promise<void>;
   private readonly ports: ListedPorts;
+  private readonly cluster: ValkeyCluster | undefined;
 
   /** @throws {Error} When an option is invalid. */
   constructor(
@@ -44,6 +47,7 @@ export class Deployment {
     if (sentinel === undefined && (shards ?? replicas) !== undefined) {
       const { cluster, ready } = startNodes(plan, options, clockOf(options.clock), ports.nodePorts);
       this.nodes = [...cluster.nodes] as typeof this.nodes;
+      this.cluster = cluster;
       this.ready = ready;
       return;
     }
@@ -58,6 +62,26 @@ export class Deployment {
 
   get servers(): ValkeyServer[] {
     return [...this.nodes, ...this.sentinels];
+  }
+
+  /** For a report: the events of all servers, and the data of the primaries. */
+  reported(): Reported[] {
+    const { cluster, nodes, sentinels } = this;
+    if (cluster !== undefined) return cluster.reported();
+    if (sentinels.length === 0) return [nodes[0].reported('')];
+    const primary = this.promotedNode ?? nodes[0];
+    return [
+      ...nodes.map((node, i) => ({
+        ...node.reported(`node ${i}`),
+        ...(node !== primary && { run: null }),
+      })),
+      ...sentinels.map((sentinel, i) => sentinel.reported(`sentinel ${i}`)),
+    ];
+  }
+
+  /** The replica that a Sentinel has made the primary, if any. */
+  get promotedNode(): ValkeyServer | undefined {
+    return this.nodes.slice(1).find((node) => this.sentinels.some((one) => one.isPrimary(node)));
   }
 
   /** The server that one of the described addresses leads to. */

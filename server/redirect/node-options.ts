@@ -8,6 +8,8 @@
 import { basename, dirname, sep } from 'node:path';
 
 export const RUN_SEGMENT = 'valkey-ts-run.';
+/** The variable in which the `node` wrapper lists the paths that it has started. The preload removes it. */
+export const TRIED_NODES = 'VALKEY_TS_TRIED_NODES';
 
 /** @param run - The run directory, under `valkey-ts exec`. */
 export function preloadFlag(preload: string, run: string | undefined): string {

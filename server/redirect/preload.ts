@@ -4,8 +4,10 @@
  */
 import { fileURLToPath } from 'node:url';
 import { addressGuard } from './address-guard.js';
+import { TRIED_NODES } from './node-options.js';
 import { Redirector } from './redirector.js';
 
+delete process.env[TRIED_NODES];
 addressGuard.outside ??= new Redirector(fileURLToPath(import.meta.url));
 
 export { addressGuard };

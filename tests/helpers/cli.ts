@@ -41,3 +41,15 @@ export function runClient(t: Test, command: string[], input: string | Buffer = '
   child.stdin.end(input);
   return ended;
 }
+
+/** An interactive shell with job control. `type` sends keys, and waits for each of the texts. */
+export async function startShell(t: Test, cwd: string) {
+  const env = { HOME: cwd, PATH: process.env.PATH, PS1: 'shell% ', TERM: 'xterm' };
+  const shell = startClient(t, [...IN_TERMINAL, 'bash', '--norc'], { cwd, env });
+  const type = async (keys: string, ...expected: string[]) => {
+    shell.child.stdin.write(keys);
+    for (const text of expected) await shell.says(text);
+  };
+  await shell.says('shell% ');
+  return { ...shell, type };
+}

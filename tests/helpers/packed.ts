@@ -96,3 +96,5 @@ export function projectWith(t: Test, tarball: string): string {
   link(join(installed, MANIFEST.bin['valkey-ts']), join(modules, '.bin/valkey-ts'));
   return folder;
 }
+
+export const PNPM = 'pnpm@10.34.10';

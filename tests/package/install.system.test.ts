@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { read } from '../docs/pages.js';
 import { get } from '../helpers/http.js';
 import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
-import { emptyProject, offline, pack, ROOT, run, USER_ENV } from '../helpers/packed.js';
+import { emptyProject, offline, PNPM, pack, ROOT, run, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { untilReply } from '../helpers/until.js';
 
@@ -15,7 +15,6 @@ const skip = LONG_RUN_ONLY.skip || offline();
 /** The package managers bundle their dependencies, and ioredis pins its own, so these need no lock file. */
 const IOREDIS = 'ioredis@6.2.0';
 const NPM = 'npm@12.2.3';
-const PNPM = 'pnpm@10.34.10';
 const YARN = '@yarnpkg/cli-dist@4.19.0';
 const VERSION = /^Valkey server v=/;
 /** Lua is a file of its own, and the drop-in needs its peer. */

@@ -1,6 +1,6 @@
 /** Node for Windows, under Wine. `WINDOWS_NODE` is the path of its node.exe: see .ci/run. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { emptyProject, MANIFEST, ROOT } from '../helpers/packed.js';
@@ -22,6 +22,7 @@ t.test('Under Wine', { skip }, async (t) => {
     WINEPREFIX: temporaryFolder(t),
     // Wine shows a symbolic link as a folder, so the packages that are linked would not find their own.
     NODE_PATH: inWine(join(ROOT, 'node_modules')),
+    LC_ALL: 'C.UTF-8',
     WINEDEBUG: '-all,err+virtual',
     // Wine would offer to download .NET and a browser engine.
     WINEDLLOVERRIDES: 'mscoree,mshtml=',
@@ -37,11 +38,13 @@ t.test('Under Wine', { skip }, async (t) => {
     checkSmoke(t, 'win32', [...WINE, node], env),
   );
 
-  await t.test('exec --programs provides redis-cli', async (t) => {
+  await t.test('exec --programs provides redis-cli, from a path with an accent', async (t) => {
+    const bundle = join(emptyProject(t), 'café 東');
+    cpSync(join(ROOT, 'dist/bundle'), bundle, { recursive: true });
     const words = [
       ...WINE,
       node,
-      inWine(join(ROOT, 'dist/bundle/main.js')),
+      inWine(join(bundle, 'main.js')),
       ...'exec --programs -- redis-cli ping'.split(' '),
     ];
     t.match(await outputOf(emptyProject(t), words, env), /^PONG$/m);

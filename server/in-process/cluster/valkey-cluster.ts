@@ -18,6 +18,7 @@ import type { CloseOptions, DataOptions } from '../method-options.js';
 import type { LocalNetwork } from '../network/local-network.js';
 import type { PlainData, PlainValue } from '../plain-values.js';
 import { withoutSyncDelay } from '../replica.js';
+import type { Reported } from '../report/recording.js';
 import { type ReportOptions, writeReport } from '../report/report.js';
 import { RESET_OPTIONS, type ResetOptions } from '../reset.js';
 import { type OpenConsole, TestConsole } from '../test-console.js';
@@ -315,12 +316,17 @@ export class ValkeyCluster<C extends Clock = Clock> {
 
   /** Writes one report with the commands of all nodes, and the data of the primaries: see `ValkeyServer.report`. */
   report(path: string, options: ReportOptions = {}): string {
-    const nodes = this.nodes.map((node, i) => {
+    return writeReport(path, this.reported(), options);
+  }
+
+  /** @internal */
+  reported(): Reported[] {
+    const isDown = this.nodes.every(({ isClosed }) => isClosed);
+    return this.nodes.map((node, i) => {
       const reported = node.reported(`node ${i}`);
-      const hasData = !node.engine.context.isReplica && this.ownsSlots(node);
+      const hasData = !node.engine.context.isReplica && (isDown || this.ownsSlots(node));
       return hasData ? reported : { ...reported, run: null };
     });
-    return writeReport(path, nodes, options);
   }
 
   /** Closes all nodes. */

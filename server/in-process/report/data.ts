@@ -18,7 +18,7 @@ import {
 import { ReplyError, type ReplyValue } from '../../../protocol/reply-decoder.js';
 import { MAX_PART_BYTES } from './reply-tap.js';
 
-const MAX_DATA_BYTES = 5_000_000;
+export const MAX_DATA_BYTES = 5_000_000;
 /** The most bytes that are recorded of one key, in whole pages. */
 const MAX_VALUE_BYTES = 64 * 1024;
 
@@ -57,7 +57,7 @@ export class DataReader {
   }
 }
 
-const bytesOf = (value: object) => JSON.stringify(value).length;
+export const bytesOf = (value: object): number => JSON.stringify(value).length;
 
 function drive<T>(reading: Reading<T>, answer: (request: CommandWords) => Reply): T {
   let step = reading.next();

@@ -4,9 +4,11 @@ import { systemErrorText } from '../../../persistence/strerror.js';
 import { fromByteString, untilZero } from '../../../protocol/bytes/bytes.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import { quoted } from '../../config/parameters/quoting.js';
+import { PROGRAM_NAME } from '../../context/own-files.js';
 import { PACKAGE_VERSION, VERSION } from '../../context/version.js';
 import { type Address, DEFAULT_PORT } from '../../redirect/address.js';
 import { runNamedIn } from '../../redirect/node-options.js';
+import { isClientName } from '../switches.js';
 import type { CliArgument } from './connection.js';
 import { runLines, standardInput } from './lines.js';
 import { type CliOptions, HELP, readOptions, warningsOf } from './options.js';
@@ -35,12 +37,15 @@ export async function cli(args: readonly string[]): Promise<void> {
 async function run(options: CliOptions): Promise<number> {
   const { command, flags } = options;
   if (flags['--help'] || flags['--version']) {
-    await print(flags['--help'] ? HELP : `valkey-cli ${VERSION} (valkey-ts ${PACKAGE_VERSION})\n`);
+    // Scripts extract whatever looks like a version.
+    const own = isClientName(PROGRAM_NAME) ? '' : ` (valkey-ts ${PACKAGE_VERSION})`;
+    await print(flags['--help'] ? HELP : `valkey-cli ${VERSION}${own}\n`);
     return 0;
   }
   for (const warning of warningsOf(options)) await printError(`Warning: ${warning}`);
   const session = new CliSession(options, await addressOf(options));
-  const hasMode = ['--pipe', '--scan', '--eval'].some((flag) => flag in flags);
+  if ('--cluster' in flags) return (await import('./create-cluster.js')).createCluster(options);
+  const hasMode = ['--pipe', '--rdb', '--scan', '--eval'].some((flag) => flag in flags);
   if (!hasMode && command.length === 0) {
     await runLines(
       session,
@@ -50,6 +55,10 @@ async function run(options: CliOptions): Promise<number> {
   }
   // A plain command is sent even after a failed login: the server may need none.
   if (!(await session.connect()) && hasMode) return 1;
+  if (flags['--rdb'] !== undefined) {
+    await (await import('./rdb.js')).saveRdb(session.connection, flags['--rdb']);
+    return 0;
+  }
   if (flags['--pipe']) return (await import('./pipe.js')).pipe(session.connection);
   if (flags['--scan']) await scan(session);
   else await session.run(await requestOf(options), Number(flags['-r'] ?? 1));
@@ -92,7 +101,13 @@ async function scan(session: CliSession): Promise<void> {
     const {
       type,
       words: [next = '0', ...keys],
-    } = await session.connection.call('SCAN', cursor, ...match, 'COUNT', '10');
+    } = await session.connection.call(
+      'SCAN',
+      cursor,
+      ...match,
+      'COUNT',
+      `${Number(flags['--count'] ?? 10)}`,
+    );
     if (type !== 'array') throw new Error(`SCAN error: ${next}`);
     if (format !== 'numbered' && keys.some((key) => key.includes('\0')))
       await printError(

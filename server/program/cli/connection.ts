@@ -92,10 +92,24 @@ export class CliConnection {
 
   /** Takes the bytes that have arrived. @returns Whether there were any. @throws {Error} When no more can arrive. */
   receive(): boolean {
-    const chunk: Buffer | null = this.socket.read();
+    const chunk = this.nextChunk();
     if (chunk !== null) this.replies.add(chunk);
-    else if (this.failure !== null) throw new Error(`Error: ${this.failure}`);
     return chunk !== null;
+  }
+
+  /** Waits for bytes that are not replies. @throws {Error} When no more can arrive. */
+  async readBytes(): Promise<Buffer> {
+    for (;;) {
+      const chunk = this.nextChunk();
+      if (chunk !== null) return chunk;
+      await this.changed();
+    }
+  }
+
+  private nextChunk(): Buffer | null {
+    const chunk: Buffer | null = this.socket.read();
+    if (chunk === null && this.failure !== null) throw new Error(`Error: ${this.failure}`);
+    return chunk;
   }
 
   changed(): Promise<void> {

@@ -11,14 +11,21 @@ const isMapValue = ({ index, parent }: ReplyElement): boolean =>
   parent?.type === 'map' && index % 2 === 1;
 const isMapKey = ({ index, parent }: ReplyElement): boolean =>
   parent?.type === 'map' && index % 2 === 0;
+const isText = ({ type }: ReplyElement): boolean =>
+  ['simple', 'error', 'bulk', 'verbatim'].includes(type);
 const entryCount = ({ size = 0, type }: ReplyElement): number => (type === 'map' ? size / 2 : size);
 const numberWidth = (aggregate: ReplyElement): number => `${entryCount(aggregate)}) `.length;
 
 class RawLayout implements ReplyLayout {
   output = '';
+  private readonly delimiter: string;
+
+  constructor(delimiter = '\n') {
+    this.delimiter = delimiter;
+  }
 
   open(element: ReplyElement): void {
-    if (element.index > 0) this.output += isMapValue(element) ? ' ' : '\n';
+    if (element.index > 0) this.output += isMapValue(element) ? ' ' : this.delimiter;
   }
 
   text({ type }: ReplyElement, text: string): void {
@@ -27,6 +34,26 @@ class RawLayout implements ReplyLayout {
 
   close({ type }: ReplyElement): void {
     if (type === 'error') this.output += '\n';
+  }
+}
+
+/** One line, in which aggregates are flattened. */
+class CsvLayout implements ReplyLayout {
+  output = '';
+
+  open(element: ReplyElement): void {
+    if (element.index > 0) this.output += ',';
+    if (element.type === 'error') this.output += 'ERROR,';
+    if (element.type === 'null') this.output += 'NULL';
+    if (isText(element)) this.output += '"';
+  }
+
+  text({ type }: ReplyElement, text: string): void {
+    this.output += type === 'boolean' ? text === 't' : quoted(text).slice(1, -1);
+  }
+
+  close(element: ReplyElement): void {
+    if (isText(element)) this.output += '"';
   }
 }
 
@@ -53,7 +80,7 @@ class JsonLayout implements ReplyLayout {
 }
 
 function isJsonString(element: ReplyElement): boolean {
-  return ['simple', 'error', 'bulk', 'verbatim'].includes(element.type) || isMapKey(element);
+  return isText(element) || isMapKey(element);
 }
 
 type TextByType = Readonly<Partial<Record<ReplyElement['type'], string>>>;
@@ -115,4 +142,9 @@ class NumberedLayout implements ReplyLayout {
   }
 }
 
-export const LAYOUTS = { raw: RawLayout, json: JsonLayout, numbered: NumberedLayout };
+export const LAYOUTS = {
+  raw: RawLayout,
+  csv: CsvLayout,
+  json: JsonLayout,
+  numbered: NumberedLayout,
+};

@@ -22,8 +22,14 @@ standard input, or shows a prompt. See docs/cli.md.
   -r count, -i seconds repeat the command (-1: forever), at this interval
   -e                   exit with code 1 after an error reply
   --raw, --no-raw      print bare values, or numbered lines (default in a terminal)
-  --json               print JSON
-  --scan               list the keys, or those that match --pattern glob
+  -d delimiter         separate bare values by this text (default: a line feed)
+  --json, --csv        print JSON, or comma-separated values
+  --scan               list the keys, or those that match --pattern glob,
+                       in batches of --count number (default: 10)
+  --rdb file           save a snapshot of the server; - is standard output
+  --cluster create host:port ...
+                       join empty nodes, with --cluster-replicas number for each
+                       primary; --cluster-yes skips the confirmation
   --eval file          run a Lua script; the arguments are: key ... , argument ...
   --pipe               send standard input unchanged, and count the replies
   --tls                use TLS, with --cacert file, --cacertdir directory,
@@ -37,6 +43,8 @@ const SWITCHES = [
   '-c',
   '-e',
   '-x',
+  '--cluster-yes',
+  '--csv',
   '--help',
   '--insecure',
   '--json',
@@ -51,6 +59,7 @@ const SWITCHES = [
 const TLS_VALUES = ['--cacert', '--cacertdir', '--cert', '--key', '--sni'] as const;
 const WITH_VALUE = [
   '-a',
+  '-d',
   '-h',
   '-i',
   '-n',
@@ -59,15 +68,24 @@ const WITH_VALUE = [
   '-s',
   '-t',
   '-u',
+  '--cluster',
+  '--cluster-replicas',
+  '--count',
   '--eval',
   '--pattern',
+  '--rdb',
   '--user',
   ...TLS_VALUES,
 ] as const;
 type Flag = (typeof SWITCHES)[number] | (typeof WITH_VALUE)[number];
 
 const ALIASES: Readonly<Record<string, Flag>> = { '--pass': '-a', '-v': '--version' };
-const FORMATS = { '--raw': 'raw', '--no-raw': 'numbered', '--json': 'json' } as const;
+const FORMATS = {
+  '--raw': 'raw',
+  '--no-raw': 'numbered',
+  '--json': 'json',
+  '--csv': 'csv',
+} as const;
 const SECONDS = /^(\d+\.?\d*|\.\d+)(e-?\d+)?$/;
 const NUMBERS: Partial<Record<Flag, RegExp>> = {
   '-i': SECONDS,
@@ -75,14 +93,17 @@ const NUMBERS: Partial<Record<Flag, RegExp>> = {
   '-n': /^-?\d*$/,
   '-r': /^-?\d+$/,
   '-p': /^\d+$/,
+  '--cluster-replicas': /^\d+$/,
+  '--count': /^-?\d+$/,
 };
 const URL_PARTS =
-  /^(?:redis|valkey)(s?):\/\/(?:(?:([^:]*):)?(.*)@)?(?:\[(.+)\]|([^:/?]*))(?::(\d+))?(?:\/(\d*))?(?:\?.*)?$/is;
+  /^(?:redis|valkey)(s?):\/\/(?:(?:([^:]*):)?(.*)@)?(?:\[(.+)\]|([^:/?]*))(?::(\d+))?(?:\/(\d*)(?:\/[^?]*)?)?(?:\?.*)?\s*$/is;
 
 /** All texts are byte strings. */
 export interface CliOptions {
   /** A switch has its own name as its value. */
   readonly flags: Partial<Record<Flag, string>>;
+  /** With `--cluster`, the addresses of the nodes, which may stand between the options. */
   readonly command: readonly string[];
   readonly format: keyof typeof LAYOUTS;
 }
@@ -92,14 +113,21 @@ export function readOptions(args: readonly string[]): CliOptions {
   const command = exactArguments(args);
   const flags: CliOptions['flags'] = {};
   let format: CliOptions['format'] = process.stdout.isTTY ? 'numbered' : 'raw';
-  while (command[0]?.startsWith('-')) {
+  const addresses: string[] = [];
+  while (command[0]?.startsWith('-') || (command.length > 0 && '--cluster' in flags)) {
     const given = command.shift() as Flag;
+    if (!given.startsWith('-')) {
+      addresses.push(given);
+      continue;
+    }
     const flag = given === '-h' && command.length === 0 ? '--help' : (ALIASES[given] ?? given);
     const isSwitch = SWITCHES.some((one) => one === flag);
     if (!isSwitch && !WITH_VALUE.some((one) => one === flag)) throw unsupported(flag);
     const value = isSwitch ? flag : command.shift();
     if (value === undefined) throw new Error(`The option ${given} needs a value.`);
-    if (NUMBERS[flag]?.test(value) === false)
+    if (flag === '--cluster' && value !== 'create') throw unsupported(`${flag} ${value}`);
+    // A number that was cut from INFO ends with a carriage return.
+    if (NUMBERS[flag]?.test(value.trim()) === false)
       throw new Error(`Invalid number for ${flag}: '${value}'`);
     Object.assign(flags, flag === '-u' ? flagsOfUrl(value) : { [flag]: value });
     format = FORMATS[flag as keyof typeof FORMATS] ?? format;
@@ -107,12 +135,12 @@ export function readOptions(args: readonly string[]): CliOptions {
   if (Number(flags['-p']) > 65_535) throw new Error('Invalid server port.');
   if (flags['-2'] && flags['-3']) throw new Error('Options -2 and -3 are mutually exclusive.');
   if (flags['-c'] && flags['-s']) throw new Error('Options -c and -s are mutually exclusive.');
-  return { command, flags, format };
+  return { command: [...command, ...addresses], flags, format };
 }
 
 function unsupported(flag: string): Error {
   const advice = flag.startsWith('--cluster')
-    ? 'To start a cluster, run valkey-ts --shards 3. To manage one, use the valkey-cli of Valkey'
+    ? 'It supports --cluster create. To manage a cluster, use the valkey-cli of Valkey'
     : '--help lists the supported options';
   // What follows the name may be a password.
   return new Error(
@@ -164,7 +192,9 @@ export function warningsOf(options: CliOptions): string[] {
   const { command, flags } = options;
   const needs: [readonly Flag[], string, unknown][] = [
     [[...TLS_VALUES, '--insecure'], '--tls', flags['--tls']],
-    [['--pattern'], '--scan', flags['--scan']],
+    [['--count', '--pattern'], '--scan', flags['--scan']],
+    [['--cluster-replicas', '--cluster-yes'], '--cluster', flags['--cluster']],
+    [['-d'], 'a reply in the format --raw', options.format === 'raw' && !flags['--scan']],
     [['--user'], 'a password', passwordOf(options) !== undefined],
     [['-e', '-r'], 'a command in the arguments', command.length || flags['--eval']],
     [['-x'], 'a command in the arguments', command.length && !flags['--eval']],

@@ -3,6 +3,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline';
+import Denque from 'denque';
 import { textOf, wordsOf } from '../../../console/data/text.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString } from '../../../protocol/bytes/bytes.js';
@@ -16,7 +17,10 @@ const HISTORY_LINES = 1000;
 export class Prompt implements LineSource {
   private readonly session: CliSession;
   private readonly editor: Interface;
-  private readonly lines: AsyncIterator<string, undefined>;
+  /** Lines that were typed or pasted, and have not run yet. */
+  private readonly lines = new Denque<string>();
+  /** Ends the wait of `next`. */
+  private wake = (): void => {};
   /** Null after an error. */
   private historyPath: string | null =
     process.env.VALKEYCLI_HISTFILE ||
@@ -40,10 +44,15 @@ export class Prompt implements LineSource {
     });
     this.editor.on('history', (history) => this.remember(history));
     this.editor.on('SIGINT', () => this.interrupt());
+    this.editor.on('SIGTSTP', () => this.suspend());
+    this.editor.on('line', (line) => {
+      this.lines.push(line);
+      this.wake();
+    });
     this.editor.on('close', () => {
       this.isClosed = true;
+      this.wake();
     });
-    this.lines = this.editor[Symbol.asyncIterator]();
   }
 
   async next(): Promise<string | undefined> {
@@ -51,7 +60,12 @@ export class Prompt implements LineSource {
     if (this.needsNames) await this.fetchNames().catch(() => {});
     this.show();
     this.isWaiting = true;
-    const { value } = await this.lines.next();
+    while (this.lines.isEmpty() && !this.isClosed) {
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+    }
+    const value = this.lines.shift();
     this.isWaiting = false;
     this.needsNames ||=
       /^\s*(auth|hello|connect) /i.test(value ?? '') && this.commandNames.length === 0;
@@ -79,9 +93,19 @@ export class Prompt implements LineSource {
     if (!this.isClosed) this.editor.prompt(true);
   }
 
-  /** Ctrl+C ends a subscription or a command that is running. Otherwise it exits. */
+  /** Ctrl+Z. As a terminal does, this stops the whole job: the shell may be waiting for a launcher such as npx. */
+  private suspend(): void {
+    process.stdin.setRawMode(false);
+    process.kill(0, 'SIGTSTP');
+    process.stdin.setRawMode(true);
+    if (this.isWaiting) this.show();
+  }
+
+  /** Ctrl+C discards pending input, and ends a subscription or a command that is running. Otherwise it exits. */
   private interrupt(): void {
     const { isConnected, isSubscribed } = this.session;
+    this.lines.clear();
+    Object.assign(this.editor, { line: '', cursor: 0 });
     if (this.isWaiting && !isSubscribed) this.editor.close();
     else if (!isConnected || this.session.connection.failure !== null) process.exit(1);
     else this.session.connection.socket.destroy(new Error('Interrupted'));

@@ -104,7 +104,8 @@ export class CliSession {
       .map((word) => (typeof word === 'string' ? word.slice(0, 32).toLowerCase() : '-'));
     const [name = ''] = head;
     if (name === 'help' || name === '?') return void (await print(COMMAND_HELP));
-    if (/^p?sync$/.test(name)) throw new Error('valkey-ts cli does not support SYNC and PSYNC.');
+    if (/^p?sync$/.test(name))
+      throw new Error('valkey-ts cli does not support SYNC and PSYNC. Use --rdb.');
     if (!this.isConnected) await this.reconnect();
     for (let i = 0; i !== count; i++) {
       let reply = await this.exchange(request, head);
@@ -152,8 +153,8 @@ export class CliSession {
   private async printReply(isReport = false): Promise<CliReply> {
     const { flags, format } = this.options;
     const reply = await this.connection.read(({ type }) => {
-      if (type !== 'push') return new LAYOUTS[isReport ? 'raw' : format]();
-      return this.state.printsPushes ? new LAYOUTS[format]() : undefined;
+      if (type !== 'push') return new LAYOUTS[isReport ? 'raw' : format](flags['-d']);
+      return this.state.printsPushes ? new LAYOUTS[format](flags['-d']) : undefined;
     });
     const { isPartlyPrinted, output, type, words } = reply;
     if (output === undefined || this.redirectionIn(reply) !== null) return reply;

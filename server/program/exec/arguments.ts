@@ -10,8 +10,8 @@ import {
   type LoadedConfiguration,
   loadConfiguration,
 } from '../../config/file.js';
-import { ALL_NAMES } from '../../config/parameters/table.js';
 import { VERSION } from '../../context/version.js';
+import { optionChecker } from '../advice.js';
 import { splitArguments } from './split-arguments.js';
 
 export interface ExecArguments extends LoadedConfiguration {
@@ -26,17 +26,6 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly programs: boolean | undefined;
 }
 
-/** Settings of the server that are not parameters. */
-const DIRECTIVES = [
-  'bundle',
-  'include',
-  'loadmodule',
-  'rename-command',
-  'replicas',
-  'role',
-  'shards',
-  'user',
-];
 const USAGE = 'Usage: valkey-ts exec [server options] -- command [argument ...]';
 
 const HELP = `
@@ -47,6 +36,8 @@ The command gets REDIS_URL, REDIS_HOST, REDIS_PORT and the same variables with
 VALKEY_. Its Node processes reach the server at localhost:6379 too, and their
 requests to other servers are rejected. With --listen, clients in any language
 reach it there, and no variables are added. See docs/exec.md.
+
+With VALKEY_TS_REPORT=directory, a failed run writes an HTML report there.
 
 Examples:
   valkey-ts exec -- npm test
@@ -67,7 +58,7 @@ export function readArguments(args: readonly string[]): ExecArguments {
     .option('--port <number>', 'TCP port on 127.0.0.1 (default: a free one)')
     .option('--listen', 'open real sockets at the served addresses (default: localhost:6379)')
     .option('--no-listen', 'override "listen" in valkey-ts.config.json')
-    .option('--programs', 'add redis-cli, redis-server and their valkey- names to the end of PATH')
+    .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to the end of PATH')
     .option('--no-programs', 'override "programs" in valkey-ts.config.json')
     .option('--isolate', 'give each Node test worker its own copy of the server')
     .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
@@ -137,9 +128,6 @@ function loadSettings(
 
 /** commander suggests a similar option. Declaring them all would slow down each run, and fill the help. */
 function rejectIfUnknown(program: Command, option: string): void {
-  const known = new Command().showHelpAfterError(USAGE);
-  const settings = [...ALL_NAMES, ...DIRECTIVES].map((name) => `--${name}`);
-  for (const flag of new Set([...program.options.flatMap(({ long }) => long ?? []), ...settings]))
-    known.option(flag);
-  known.parse([option], { from: 'user' });
+  const checker = optionChecker(program.options.flatMap(({ long }) => long ?? []));
+  checker.showHelpAfterError(USAGE).parse([option], { from: 'user' });
 }

@@ -3,19 +3,32 @@ import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import spawn from 'cross-spawn';
 import { codeOf } from '../../../protocol/thrown.js';
+import type { Interrupts } from './interrupts.js';
+import { PROGRAMS } from './programs.js';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;
-/** A terminal sends these to the command too, and many programs take a second one as an order to skip their cleanup. */
-const FROM_KEYBOARD = ['SIGINT', 'SIGQUIT'];
 const ASSIGNMENT = /^(\w+)=.*/s;
 
-/** Resolves to the exit code that a shell would report. @param tell - Prints why the command cannot be started. */
+export interface CommandResult {
+  /** As a shell would report it. */
+  readonly code: number;
+  readonly hasStarted: boolean;
+}
+
+/** @param tell - Prints why the command cannot be started. */
 export function runCommand(
   [file, ...args]: readonly [string, ...string[]],
   env: NodeJS.ProcessEnv,
+  interrupts: Interrupts,
   tell: (text: string) => void,
-): Promise<number> {
-  const skipped = new Set([0, 1, 2].some(isatty) ? FROM_KEYBOARD : []);
+): Promise<CommandResult> {
+  const isInTerminal = [0, 1, 2].some(isatty);
+  let quits = 0;
+  /** A terminal signals the command too, and many programs take a second signal as an order to skip their cleanup. */
+  const hasReachedCommand = (signal: NodeJS.Signals): boolean => {
+    const isOfInterrupt = interrupts.note(signal) && (signal === 'SIGINT' || signal === 'SIGTERM');
+    return isInTerminal && (isOfInterrupt || (signal === 'SIGQUIT' && quits++ === 0));
+  };
   return new Promise((resolve) => {
     const fail = (error: unknown) => {
       const isMissing = codeOf(error) === 'ENOENT';
@@ -23,12 +36,12 @@ export function runCommand(
       tell(
         `${file.replace(ASSIGNMENT, '$1=...')}: ${isMissing ? `command not found${hintFor(file, args)}` : `cannot be run (${codeOf(error)})`}`,
       );
-      resolve(isMissing ? 127 : 126);
+      resolve({ code: isMissing ? 127 : 126, hasStarted: false });
     };
     let child: ReturnType<typeof spawn> | undefined;
     for (const signal of FORWARDED.filter((name) => name in constants.signals)) {
       process.removeAllListeners(signal);
-      process.on(signal, () => skipped.delete(signal) || child?.kill(signal));
+      process.on(signal, () => hasReachedCommand(signal) || child?.kill(signal));
     }
     try {
       child = spawn(file, args, { env, stdio: 'inherit' });
@@ -39,12 +52,14 @@ export function runCommand(
       child.pid === undefined || codeOf(error) === 'ENOENT' ? fail(error) : undefined,
     );
     child.on('exit', (code, signal) =>
-      resolve(code ?? 128 + constants.signals[signal ?? 'SIGKILL']),
+      resolve({ code: code ?? 128 + constants.signals[signal ?? 'SIGKILL'], hasStarted: true }),
     );
   });
 }
 
 function hintFor(file: string, args: readonly string[]): string {
+  if (PROGRAMS.includes(file)) return '. exec provides it with --programs';
+  if (file.startsWith('-')) return ". The options of exec must come before '--'";
   if (ASSIGNMENT.test(file))
     return '. exec uses no shell, so set the variable before it: NAME=value valkey-ts exec -- command';
   if (/\s/.test(file))

@@ -12,14 +12,18 @@ import { addressKey } from '../../redirect/address.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import { acceptStartedServers } from '../../redirect/started-servers.js';
 import { addressesIn, invalidVariable, usualAddresses } from '../../redirect/variables.js';
+import { reportFolder, tell } from '../../testing/failure-reports.js';
 import { type ExecArguments, readArguments } from './arguments.js';
 import { withClusterNames } from './cluster-names.js';
 import { runCommand } from './command.js';
 import { environmentFor, routesOf } from './environment.js';
 import { checkAddresses, Hints } from './hints.js';
+import { Interrupts } from './interrupts.js';
 import { checkIsolation, serveWorkers } from './isolation.js';
 import { type ListenPlan, listenPlanFor, WITHOUT_LISTEN } from './listen-plan.js';
+import { RunReport } from './run-report.js';
 import {
+  addressTextOf,
   consoleUrlOf,
   prepareOutages,
   type RunningServer,
@@ -30,14 +34,8 @@ import { type ExecSetup, setupOf } from './setup.js';
 import { RejectionSummary } from './summary.js';
 import { warmUp } from './warm-up.js';
 
-/** The exit codes of a command that could not be started. */
-const NOT_STARTED = [126, 127];
 const NO_WORKERS =
   '--isolate had no effect: the command started no worker of jest, vitest, mocha --parallel or node --test';
-
-function tell(text: string): void {
-  process.stderr.write(`valkey-ts: ${text}\n`);
-}
 
 /**
  * Starts the servers and the command. The process exits when the command does, or with code 1 after an error.
@@ -68,17 +66,23 @@ export async function exec(given: readonly string[]): Promise<void> {
     };
     acceptStartedServers(run);
     running.flatMap(({ deployment }) => deployment.servers).forEach(watch);
-    const workerCount = args.isolates ? serveWorkers(running, routes, run, watch, tell) : null;
-    void runCommand(args.command, environmentFor(running, routes, run, tell), tell).then(
-      async (code) => {
-        // The last client may not have been accepted yet.
-        await loopIterations(2);
-        const events = readEvents(run);
-        if (!NOT_STARTED.includes(code)) hints.finish(events, routes.listening);
-        if (workerCount?.() === 0) tell(NO_WORKERS);
-        process.exit(await finish(running, args, code, summary.finish(events)));
-      },
-    );
+    const report = reportFolder() === '' ? null : new RunReport(running, tell);
+    const workerCount = args.isolates
+      ? serveWorkers(running, routes, run, watch, tell, report)
+      : null;
+    const interrupts = new Interrupts();
+    const env = environmentFor(running, routes, run, tell);
+    void runCommand(args.command, env, interrupts, tell).then(async ({ code, hasStarted }) => {
+      // The last client may not have been accepted yet.
+      await loopIterations(2);
+      await interrupts.waitForClients(() => hints.hasClients, tell);
+      const events = readEvents(run);
+      if (hasStarted) hints.finish(events, routes, code);
+      if (workerCount?.() === 0) tell(NO_WORKERS);
+      process.exit(
+        await finish(running, args, code, summary.finish(events), hasStarted ? report : null),
+      );
+    });
     warmUp(running.flatMap(({ deployment }) => deployment.nodes)).catch((error: Error) =>
       tell(`the warm-up failed, so the first requests may be slow: ${error.message}`),
     );
@@ -138,6 +142,7 @@ async function startAll(
     const started = startServers(setup, isFree ? listening : WITHOUT_LISTEN, timeline);
     running.push(await started.catch(withoutSockets));
   }
+  if (process.stderr.isTTY) tell(`listening at ${running.map(addressTextOf).join(', ')}`);
   for (const url of running.flatMap((one) => consoleUrlOf(one) ?? []))
     tell(`the console is at ${url}`);
   return running;
@@ -149,11 +154,14 @@ async function finish(
   args: ExecArguments,
   code: number,
   summary: string,
+  report: RunReport | null,
 ): Promise<number> {
+  const isRejected = args.failsOnRejections && summary !== '';
+  if (code !== 0 || isRejected)
+    report?.write(args.command[0], `The command exited with code ${code}.\n${summary}`);
   const isSaved = await saveAll(running, tell);
   if (summary !== '') tell(summary);
   if (!isSaved) tell('the data could not be saved');
-  const isRejected = args.failsOnRejections && summary !== '';
   if (isRejected && code === 0) tell('the run fails because of --strict');
   return code || Number(isRejected || !isSaved);
 }

@@ -7,6 +7,7 @@ import type { SocketTransport } from '../../network/socket-transport.js';
 import { type Address, addressKey, distinct, formatAddress } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
 import { REPEATED_FAILURES } from '../../redirect/failed-connections.js';
+import type { Routes } from '../../redirect/routes.js';
 import { type RunEvent, readEvents } from '../../redirect/run-directory.js';
 import { isLocal, isTaken } from './sockets.js';
 
@@ -15,6 +16,11 @@ type Tell = (text: string) => void;
 /** A client may retry forever, so failures are also reported while the command runs. */
 const CHECK_INTERVAL_MS = 5000;
 const MAX_NAMED_ADDRESSES = 10;
+/** The exit codes of a shell that cannot start a program. Higher ones stand for signals. */
+const NOT_EXECUTABLE = 126;
+const NOT_FOUND = 127;
+const PROGRAMS_HINT =
+  'if the command cannot find redis-server, redis-cli or their valkey- names, add --programs';
 const PASSWORD_HINT =
   'a login was rejected. If it should work, pass --requirepass with that password, or set "config": {"requirepass": ...} or "users" in valkey-ts.config.json';
 const SHARED_HINT =
@@ -84,14 +90,29 @@ export class Hints {
     };
   }
 
-  /** Call it when the command has exited. @param listening - As in `Routes`. */
-  finish(events: readonly RunEvent[], listening: readonly string[] | undefined): void {
+  /** Whether a client other than the console is connected. */
+  get hasClients(): boolean {
+    return this.clients.some(({ transport }) => !transport?.isWebSocket);
+  }
+
+  private get clients(): Client[] {
+    return [...this.servers].flatMap(({ engine }) =>
+      [...engine.clients.values()].filter(isOfCommand),
+    );
+  }
+
+  /** Call it when the command has exited with `code`. */
+  finish(events: readonly RunEvent[], { hasPrograms, listening }: Routes, code: number): void {
     this.tellUnreachable(unreachableIn(events));
     const warning = events.find((event) => event.kind === 'warning');
     if (warning !== undefined) this.tell(warning.text);
-    const clients = [...this.servers].flatMap(({ engine }) => [...engine.clients.values()]);
-    if (this.hadClient || clients.some(isOfCommand)) return;
-    if (events.some(({ kind }) => kind === 'server-started')) return;
+    const wasUsed =
+      this.hadClient ||
+      this.clients.length > 0 ||
+      events.some(({ kind }) => kind === 'server-started');
+    const mayMissProgram = code === NOT_FOUND || (code > 0 && code < NOT_EXECUTABLE && !wasUsed);
+    if (mayMissProgram && !hasPrograms) this.tell(PROGRAMS_HINT);
+    if (wasUsed || code === NOT_FOUND || code === NOT_EXECUTABLE) return;
     this.tell(
       listening === undefined
         ? 'no client connected. If the command ignores REDIS_URL, use --listen, and list addresses other than localhost:6379 in valkey-ts.config.json'

@@ -21,6 +21,7 @@ import {
   WORKER_POLL_MS,
 } from '../../redirect/worker-servers.js';
 import { watchSharedUse } from './hints.js';
+import type { RunReport } from './run-report.js';
 import { onTimeline, type RunningServer, showTrueSettings } from './servers.js';
 import type { ExecSetup } from './setup.js';
 import { socketPaths } from './sockets.js';
@@ -54,6 +55,7 @@ export function serveWorkers(
   run: string,
   watch: (server: ValkeyServer) => void,
   tell: (text: string) => void,
+  report: RunReport | null,
 ): () => number {
   let workers = 0;
   let running = 0;
@@ -64,7 +66,7 @@ export function serveWorkers(
     tell,
   );
   const serve = async (port: number) => {
-    workers++;
+    const number = ++workers;
     const lifeline = connect(port, LOOPBACK_ADDRESS).resume();
     // `close` could come after the requests of a teardown.
     const ended = new Promise((resolve) => lifeline.on('end', resolve).on('error', resolve));
@@ -73,6 +75,7 @@ export function serveWorkers(
     try {
       for (const [i, one] of shared.entries()) await startCopy(one, join(dir, `${i}`), copies);
       copies.forEach(watch);
+      report?.beginWorker(number, copies);
       answerWorker(run, port, routesTo(copies, shared, routes));
       checkShared(++running);
       await ended;
@@ -80,6 +83,7 @@ export function serveWorkers(
     } catch (error) {
       answerWorker(run, port, { error: (error as Error).message });
     }
+    report?.endWorker(number);
     garbageBytes += pageBytesOf(copies);
     await Promise.all(copies.map((server) => server.close({ save: false })));
     copies.length = 0;

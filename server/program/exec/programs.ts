@@ -1,16 +1,14 @@
 /** `valkey-ts exec --programs`: scripts that start this program under the names of Valkey's and Redis' own. */
 import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { IS_EXECUTABLE, ownPath } from '../../context/own-files.js';
+import { IS_EXECUTABLE, NAME_OPTION, ownPath } from '../../context/own-files.js';
 import { isInArchive } from '../../redirect/node-options.js';
 import { shellQuoted } from './node-wrapper.js';
 
-const PROGRAMS = {
-  'redis-cli': ['--cli'],
-  'valkey-cli': ['--cli'],
-  'redis-server': [],
-  'valkey-server': [],
-};
+export const PROGRAMS = ['cli', 'server', 'sentinel', 'check-aof', 'check-rdb'].flatMap((name) => [
+  `redis-${name}`,
+  `valkey-${name}`,
+]);
 const IS_WINDOWS = process.platform === 'win32';
 /** Where programs are looked up without `PATH`. */
 const DEFAULT_PATH = '/usr/bin:/bin';
@@ -33,11 +31,11 @@ export function addPrograms(env: NodeJS.ProcessEnv, run: string, flag: string): 
   ];
   if (directory.includes(delimiter)) return cannotRun(directory);
   mkdirSync(directory);
-  for (const [name, args] of Object.entries(PROGRAMS)) {
+  for (const name of PROGRAMS) {
     const path = join(directory, IS_WINDOWS ? `${name}.cmd` : name);
-    writeFileSync(path, (IS_WINDOWS ? inBatch : inShell)(options, [...start, ...args]), {
-      mode: 0o755,
-    });
+    const words = [...start, NAME_OPTION + name];
+    const script = IS_WINDOWS ? inAscii(inBatch(options, words), env) : inShell(options, words);
+    writeFileSync(path, script, { mode: 0o755 });
     try {
       accessSync(path, constants.X_OK);
     } catch {
@@ -61,4 +59,13 @@ function inBatch(options: string, words: readonly string[]): string {
   const literal = (text: string): string => text.replaceAll('%', '%%');
   const value = literal(options).replace(/["&<>^|]/g, '^$&');
   return `@setlocal\r\n@set NODE_OPTIONS=${value}\r\n@"${words.map(literal).join('" "')}" %*\r\n`;
+}
+
+/** cmd.exe reads a script in the console's code page, but variables in Unicode. So each other character gets a variable. */
+function inAscii(script: string, env: NodeJS.ProcessEnv): string {
+  return script.replace(/\P{ASCII}/gu, (character) => {
+    const name = `VALKEY_TS_CHARACTER_${character.codePointAt(0)}`;
+    env[name] = character;
+    return `%${name}%`;
+  });
 }

@@ -2,6 +2,7 @@
 
 import { SystemClock } from '../../../datatypes/clock.js';
 import { byteString } from '../../../protocol/bytes/bytes.js';
+import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { warnOfUnusedSettings } from '../../config/startup-checks.js';
 import { restore } from '../../in-process/restore.js';
 import type { ValkeyServer } from '../../index.js';
@@ -127,6 +128,12 @@ export function showTrueSettings(
   config.override('unixsocket', byteString(sockets.find((one) => one.port === 0)?.host ?? ''));
 }
 
+/** Where a client outside the run can connect. It has no password, because it is printed. */
+export function addressTextOf({ deployment }: RunningServer): string {
+  const [{ engine, port }] = deployment.nodes;
+  return `redis://${LOOPBACK_ADDRESS}:${port}${engine.cluster === null ? '' : ' (cluster)'}`;
+}
+
 export function consoleUrlOf({ deployment }: RunningServer): string | undefined {
   const { httpBind, httpPort, tlsPort } = deployment.nodes[0].engine.context.config.values;
   const address = formatAddress({ host: hostKey(bindAddress(httpBind).host), port: httpPort });
@@ -154,13 +161,15 @@ export async function saveAll(
 }
 
 /** The next run loads the files of the first node, even after a Sentinel's failover. @throws {Error} Its files stay. */
-function returnDataToFirst({ nodes, sentinels }: Deployment, tell: (text: string) => void): void {
-  const [first, ...others] = nodes;
-  const promoted = others.find((node) => sentinels.some((one) => one.isPrimary(node)));
-  if (promoted === undefined) return;
+function returnDataToFirst(
+  { nodes, promotedNode }: Deployment,
+  tell: (text: string) => void,
+): void {
+  if (promotedNode === undefined) return;
+  const [first] = nodes;
   try {
     if (first.isClosed) throw new Error('the first node, which has the files, was shut down');
-    const snapshot = promoted.snapshot();
+    const snapshot = promotedNode.snapshot();
     first.lifetime.onRoleChange = () => {};
     // That ends a full sync, after which it would not save.
     first.engine.primaryLink.promote();

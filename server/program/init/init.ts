@@ -55,7 +55,7 @@ async function writeProjectFile(
     .join(', ');
   printSection(`Found in ${files}:`, found);
   printSection('Not translated, or changed:', notes);
-  const { program, test } = commandsFor('.');
+  const { program, test } = commandsFor('.', found.length > 0);
   if (found.length === 0) {
     const others = (await candidatesIn('.')).filter((path) => !project.files.has(resolve(path)));
     printSection(

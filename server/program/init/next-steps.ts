@@ -33,8 +33,11 @@ export async function candidatesIn(cwd: string): Promise<string[]> {
   return found;
 }
 
-/** @returns How the project starts `valkey-ts`, and the command line that runs its tests with a server. */
-export function commandsFor(cwd: string): { program: string; test: string } {
+/**
+ * @param hasProjectFile - Whether `valkey-ts.config.json` decides about `--listen`, which clients outside Node need.
+ * @returns How the project starts `valkey-ts`, and the command line that runs its tests with a server.
+ */
+export function commandsFor(cwd: string, hasProjectFile = true): { program: string; test: string } {
   const manager = managerOf(resolve(cwd));
   const program = `${IS_EXECUTABLE ? '' : `${MANAGERS[manager][0]} `}valkey-ts`;
   const scripts = asMap(packageIn(cwd).scripts);
@@ -46,7 +49,8 @@ export function commandsFor(cwd: string): { program: string; test: string } {
     names.find((one) => one === 'test') ?? names.find((one) => /^test[\w:.-]*$/.test(one));
   // `bun test` is Bun's own runner.
   const run = `${manager} ${name === 'test' && manager !== 'bun' ? '' : 'run '}${name}`;
-  if (name === undefined) return { program, test: `${program} exec -- COMMAND` };
+  const listen = hasProjectFile || isFile(join(cwd, 'package.json')) ? '' : ' --listen';
+  if (name === undefined) return { program, test: `${program} exec${listen} -- COMMAND` };
   return {
     program,
     test: /valkey-ts exec/.test(`${scripts[name]}`) ? run : `${program} exec -- ${run}`,

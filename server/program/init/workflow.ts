@@ -19,7 +19,8 @@ const OPTIONS: ReadonlyMap<string, string> = new Map([
   ['--publish', 'ports'],
   ['-p', 'ports'],
 ]);
-const WITHOUT_EFFECT = /^--(health-\S+|cpus|memory|restart|sysctl|tmpfs|ulimit|user)$/;
+const WITHOUT_EFFECT =
+  /^(-[it]+|--(health-\S+|cpus|init|interactive|memory|no-healthcheck|privileged|restart|rm|sysctl|tmpfs|tty|ulimit|user))$/;
 
 /** Jobs run on separate machines, so the first job that has a name defines it. */
 export function workflowServices(workflow: YamlMap): Map<string, WorkflowService> {
@@ -71,7 +72,10 @@ function serviceOf(given: unknown, job: YamlMap, workflow: YamlMap): WorkflowSer
   };
   const words = splitCommand(textOf(options));
   while (words.length > 0) {
-    const [option = '', text = words.shift() ?? ''] = (words.shift() as string).split(/=(.*)/s);
+    const word = (words.shift() as string).replace(/^-[ep](?=[^=])/, '$&=');
+    // A switch is followed by the next option.
+    const takeValue = (): string => (words[0]?.startsWith('-') ? '' : (words.shift() ?? ''));
+    const [option = '', text = takeValue()] = word.split(/=(.*)/s);
     const key = OPTIONS.get(option);
     if (key) value[key] = Array.isArray(value[key]) ? [...value[key], text] : text;
     else if (!WITHOUT_EFFECT.test(option)) notes.push(`some of its options, ${CHECK_SETTINGS}`);

@@ -13,9 +13,10 @@ import { Config } from '../../config/config.js';
 import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
 import { filePath } from '../../config/file-path.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
-import { PROGRAM_PATH } from '../../context/own-files.js';
+import { PROGRAM_NAME } from '../../context/own-files.js';
 import { Resolver } from '../../context/resolver.js';
 import { VERSION } from '../../context/version.js';
+import { type LogOutput, standardOutput } from '../../log/output.js';
 import { useContainerDefaults } from '../container.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
 import { HealthSocket } from '../health-socket.js';
@@ -46,9 +47,9 @@ function outputFor(values: ConfigValues, clock: SystemClock, launch: Launch): Ou
   const log = makeLog(values, clock);
   const isLogged = values.logfile !== '' || values.logFormat !== 'legacy';
   const isPrinted = values.logfile !== '' || values.logFormat === 'legacy';
-  const writer = (level: 'notice' | 'warning', stream: NodeJS.WriteStream) => {
-    // A reader that is gone must not end the supervisor.
-    stream.on('error', () => {});
+  const [stdout, stderr] = [standardOutput(), standardOutput(2)];
+  for (const stream of [stdout, stderr]) process.on('exit', () => stream.flush());
+  const writer = (level: 'notice' | 'warning', stream: LogOutput) => {
     return (text: string) => {
       if (isLogged) log[level](text);
       else if (log.isEnabled(level)) log.syslog?.write(level, text);
@@ -57,11 +58,11 @@ function outputFor(values: ConfigValues, clock: SystemClock, launch: Launch): Ou
     };
   };
   if (launch.isChild || !runsInBackground(values))
-    addSyslog(log, values, clock, writer('warning', process.stderr));
+    addSyslog(log, values, clock, writer('warning', stderr));
   return {
-    notice: writer('notice', process.stdout),
-    warning: writer('warning', process.stdout),
-    error: writer('warning', process.stderr),
+    notice: writer('notice', stdout),
+    warning: writer('warning', stdout),
+    error: writer('warning', stderr),
   };
 }
 
@@ -91,6 +92,7 @@ export async function runShards(args: readonly string[], launch: Launch): Promis
     if (output !== undefined) output.error(message);
     else
       process.stderr.write(`${message}\n`, error instanceof FatalConfigError ? 'latin1' : 'utf8');
+    (await import('../advice.js')).advise(args, error);
     process.exitCode = 1;
   }
 }
@@ -115,7 +117,7 @@ async function supervise(start: Start): Promise<void> {
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
   const target = await prepareFolders(start);
   keepPidFile(config.values, output);
-  nameProcess(config, [PROGRAM_PATH, ...args].join(' '));
+  nameProcess(config, [PROGRAM_NAME, ...args].join(' '));
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
   const parts = { args, clock, config, launch };
   const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', parts));

@@ -296,3 +296,14 @@ t.test('a closed server refuses clients that reconnect', async (t) => {
     await t.rejects(client.call('GET', 'k'), { message: 'Connection is closed' });
   }
 });
+
+t.test('CONFIG SET cannot move a server, also after a restart', async (t) => {
+  const { call, server } = await startServer(t, { listen: true });
+  for (const [name, value] of Object.entries({ port: 7000, bind: '127.0.0.2' })) {
+    const before = await call('CONFIG', 'GET', name);
+    await t.rejects(call('CONFIG', 'SET', name, value), /keeps the addresses/);
+    t.strictSame(await call('CONFIG', 'GET', name), before);
+    t.equal(await call('CONFIG', 'SET', ...before), 'OK');
+    await server.restart();
+  }
+});

@@ -14,7 +14,17 @@ import { ask } from '../../helpers/wire.js';
 const skip = findReference() === null && 'it needs Valkey';
 const BYTES = String.fromCharCode(...Array(256).keys());
 const ESCAPED = Buffer.from(BYTES, 'latin1').toString('hex').replace(/../g, '\\x$&');
-const FORMATS = ['--raw', '--no-raw', '--json', '-3', '-3 --no-raw', '-2 --json'];
+const FORMATS = [
+  '--raw',
+  '--no-raw',
+  '--json',
+  '-3',
+  '-3 --no-raw',
+  '-2 --json',
+  '--csv',
+  '-3 --csv',
+  '-3 -d ;',
+];
 
 /** Runs `use` with the command line of each client. @returns The result of ours. */
 async function compareRuns(t, name, use) {
@@ -187,6 +197,12 @@ t.test('options, arguments and failures', { skip }, async (t) => {
       '-r 2 quit',
     ],
     ...['--scan', '--scan --no-raw', '--json --scan --pattern key:1*', '--scan -n 99'],
+    ...[
+      '--scan --count 500 --csv',
+      '--scan --count 0',
+      `-p ${port}\r ping`,
+      `-u redis://localhost:${port}/1/cache dbsize`,
+    ],
     ...['--no-raw --eval a.lua k , a , b', '--no-raw --eval a.lua k', '--eval none.lua'],
     ...[
       '-2 -3 ping',

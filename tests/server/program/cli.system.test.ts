@@ -32,7 +32,8 @@ t.test('the names of the client, and a configuration file named cli', async (t) 
 t.test('errors and warnings say what is wrong', async (t) => {
   const { port } = await startServing(t);
   for (const [line, code, stderr] of [
-    ['--cluster create', 1, /'--cluster'.*--shards/],
+    ['--cluster fix', 1, /'--cluster fix'.*--cluster create/],
+    ['--count 5 ping', 0, /--count has no effect without --scan/],
     ['--bigkeys', 1, /does not support the option '--bigkeys'/],
     ['--pass=secret', 1, /'--pass=\.\.\.'/],
     ['-n one flushdb', 1, /Invalid number for -n/],

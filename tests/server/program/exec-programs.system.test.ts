@@ -204,3 +204,31 @@ t.test('with the preset and the drop-in, clients return to the same server', asy
   }
   t.equal(decoy.connections(), 0);
 });
+
+t.test('the programs run under the names that started them', OWN, async (t) => {
+  const script = `name() { read name </proc/$1/comm; echo $name; }
+    redis-server --port 7000 --daemonize yes --pidfile pid; read server <pid
+    valkey-sentinel sentinel.conf >log & sentinel=$!
+    redis-cli -p 7000 subscribe a >log & client=$!
+    up -p 26379; retry '[ "$(redis-cli -p 7000 pubsub channels)" = a ]'
+    name $server; name $sentinel; name $client; /usr/bin/tr -d '\\0' </proc/$server/cmdline; echo
+    redis-cli -p 26379 role; redis-cli --version
+    redis-cli -p 7000 shutdown; redis-check-rdb dump.rdb >log; echo $?; kill $sentinel; wait`;
+  const { words } = await shellIn(t, { 'sentinel.conf': '' }).sh(exec('--programs'), script);
+  t.equal(
+    words,
+    'redis-server valkey-sentinel redis-cli redis-server *:7000 sentinel valkey-cli 9.1.2 0',
+  );
+});
+
+t.test('a server cannot take a port of exec, and the error says so', OWN, async (t) => {
+  const { sh } = shellIn(t);
+  t.matchStrict(await sh(exec('--programs', '--listen'), 'redis-server >log'), {
+    code: 1,
+    stderr: /exec holds port 6379.*--no-listen/,
+  });
+  t.matchStrict(await sh(exec('--programs'), 'redis-server --port $REDIS_PORT --daemonize yes'), {
+    code: 1,
+    stderr: /exec holds port.*other than \$REDIS_PORT/,
+  });
+});

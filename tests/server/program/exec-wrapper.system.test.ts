@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { startDecoy } from '../../helpers/decoy.js';
-import { exec, project } from '../../helpers/project.js';
+import { exec, needsOwnNetwork, project } from '../../helpers/project.js';
 
 const NEEDS_PERL = { skip: !existsSync('/usr/bin/perl') && 'it needs Perl' };
 const { NEWEST_NODE = '', PATH } = process.env;
@@ -84,3 +84,30 @@ t.test(
     t.equal(connections(), 0);
   },
 );
+
+/** Runs the command that follows where Perl cannot be started, so that the wrapper is a shell script. */
+const WITHOUT_PERL = [
+  'unshare',
+  '-rm',
+  'sh',
+  '-c',
+  'mount --bind /dev/null /usr/bin/perl && exec "$@"',
+  'sh',
+];
+
+for (const prefix of [[], WITHOUT_PERL]) {
+  const skip = prefix.length > 0 && (NEEDS_PERL.skip || needsOwnNetwork().skip);
+  t.test(
+    `a link, a copy or a shim of the wrapper does not loop: ${prefix.length > 0 ? 'shell' : 'Perl'}`,
+    { skip },
+    async (t) => {
+      const script = `own=$(command -v node); mkdir link copy shim; ln -s "$own" link/node; cp "$own" copy/node
+      printf '#!/bin/sh\\nexec "%s" "$@"' "$own" >shim/node; chmod +x shim/node; ln -s "\${own%/*}" directory
+      for path in "link:$PATH" "copy:$PATH" "shim:$PATH" "directory:$PATH" link:copy:shim; do
+        timeout 20 env PATH="$path" NODE_OPTIONS= node -p '/preload/.test(process.env.NODE_OPTIONS) && !process.env.VALKEY_TS_TRIED_NODES'
+      done`;
+      const { stdout } = await project(t).run([...prefix, ...exec('--', 'sh', '-c', script)]);
+      t.equal(stdout, 'true\n'.repeat(5));
+    },
+  );
+}

@@ -71,7 +71,8 @@ t.test('Ctrl+C in a terminal reaches the command once', async (t) => {
   const terminal = `import os, pty, sys
 pid, fd = pty.fork()
 if pid == 0: os.execv(sys.argv[1], sys.argv[1:])
-os.read(fd, 100); os.write(fd, b'\\x03')
+while b'ready' not in os.read(fd, 4096): pass
+os.write(fd, b'\\x03')
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
   // Once exec has answered two requests and passed on a later signal, it has handled the first.
   const counter = script(`let count = 0; process.stdin.resume();

@@ -200,7 +200,7 @@ jobs:
       locked:
         image: redis/redis-stack-server:\${{ inputs.tag }}
         env: { REDIS_ARGS: "--requirepass \${{ secrets.WORD }}" }
-        options: --name=alias -p 6391:6379
+        options: --init --name=alias -it -p6391:6379
   later:
     services: { cache: { image: redis }, plain: valkey/valkey }`;
   const { report, servers } = await translated(t, workflow, {}, {}, { isInvalid: true });

@@ -163,6 +163,8 @@ t.test("init suggests the project's package manager and test script", async (t) 
     const { run } = project(t, { ...files, 'app/package.json': { scripts } });
     t.equal((await run(INIT, {}, 'app')).stdout.split('\n').at(-2), `  ${expected}`);
   }
+  const { run } = project(t, { 'app/pyproject.toml': '' });
+  t.matchStrict((await run(INIT, {}, 'app')).stdout, /exec --listen -- COMMAND\n$/);
 });
 
 t.test('a configuration file named init starts a server', async (t) => {
