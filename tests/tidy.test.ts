@@ -134,6 +134,7 @@ const LAYERS = [
   'server/index.ts',
   'server/project',
   'server/program/module-api.ts server/program/program-log.ts server/program/syslog.ts',
+  'server/program/switches.ts server/program/advice.ts',
   'server/program/check',
   'server/program/cli',
   'server/program/exec',

@@ -192,6 +192,11 @@ export class Config {
     return [...found.values()].sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
+  /** For a listener: whether the running CONFIG SET only repeats the parameter's value. @internal */
+  isUnchanged(name: ParameterName): boolean {
+    return this.replaced?.get(name)?.text === this.settingOf(name).text;
+  }
+
   /** Calls `listener` when any of these parameters changed, once for each CONFIG SET. */
   onChange(names: ParameterName | readonly ParameterName[], listener: ChangeListener): void {
     for (const name of typeof names === 'string' ? [names] : names) {

@@ -44,7 +44,10 @@ export function rebindOnChange(context: ServerContext, listener: Listener): void
     if (!listener.followsSettings) return listener.fixedBy;
     return rebind(context, listener, isConcerned) ? undefined : refusal;
   };
-  config.onChange('bind', () => apply(() => true, NOT_BOUND));
+  config.onChange('bind', () => {
+    if (!listener.followsSettings && config.isUnchanged('bind')) return undefined;
+    return apply(() => true, NOT_BOUND);
+  });
   config.onChange('port', () => apply((one) => !one.isSecure, PORT_REFUSED));
   config.onChange('tls-port', () => {
     if (config.values.tlsPort !== 0 && tls.configure() !== null) return TLS_REFUSED;

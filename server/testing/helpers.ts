@@ -1,7 +1,8 @@
 /** `useServer` and `useCluster`, for the hooks of any test runner. */
+
+import { type Failure, reportFailure, reportFolder, tell } from '../in-process/report/failures.js';
 import type { ManualClock } from '../index.js';
 import { ClusterForTests, type UseClusterOptions } from './cluster-for-tests.js';
-import { type Failure, reportFailure, reportFolder, tell } from './failure-reports.js';
 import { ServerForTests, type UseServerOptions } from './server-for-tests.js';
 import { serversInUse } from './server-in-use.js';
 import type { Suite } from './suite.js';

@@ -1,6 +1,6 @@
 /** The hooks for runners that have `beforeAll`, `beforeEach`, `afterEach` and `afterAll`. */
-import type { VitestTask } from './failure-reports.js';
 import type { Suite, TestRun } from './suite.js';
+import type { VitestTask } from './vitest-failures.js';
 
 /** @internal */
 export interface Hooks {

@@ -2,7 +2,6 @@
  * For jest, and other test runners with the same global hooks: `const tests = useServer()`, then `tests.server` in each
  * test.
  */
-import { failureInVitest, type VitestTask } from './failure-reports.js';
 import {
   type AddHooks,
   helpersFor,
@@ -12,6 +11,7 @@ import {
 } from './helpers.js';
 import { addPlainHooks, addVitestHooks, globalHooks } from './hooks.js';
 import { addJestHooks, type CircusEntry, circusState } from './jest-circus.js';
+import { failureInVitest, type VitestTask } from './vitest-failures.js';
 
 export type { ClusterForTests, UseClusterOptions } from './cluster-for-tests.js';
 export type { UseCluster, UseServer } from './helpers.js';

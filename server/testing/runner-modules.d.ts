@@ -1,6 +1,6 @@
 /** The functions of test runners that this package uses. The runners are installed by the user. */
 declare module 'vitest' {
-  type Context = { task: import('./failure-reports.js').VitestTask };
+  type Context = { task: import('./vitest-failures.js').VitestTask };
   export function beforeAll(hook: () => unknown): void;
   export function beforeEach(hook: (context: Context) => unknown): void;
   export function afterEach(hook: (context: Context) => unknown): void;

@@ -6,10 +6,10 @@ import { claims, guardAddresses } from '../in-process/connection/claimed-address
 import { EngineConnection } from '../in-process/connection/engine-connection.js';
 import type { RouteTarget } from '../in-process/connection/route.js';
 import { testFile } from '../in-process/connection/test-file.js';
+import { tell } from '../in-process/report/failures.js';
 import type { ValkeyServer } from '../index.js';
 import { type Address, addressKey } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
-import { tell } from './failure-reports.js';
 import { linger } from './linger.js';
 import { type Stage, type SuiteInUse, serversInUse } from './server-in-use.js';
 

@@ -1,7 +1,8 @@
 /** `require('valkey-ts/vitest')`. vitest itself cannot be required, so this takes the hooks of `globals: true`. */
-import { failureInVitest, type VitestTask } from './failure-reports.js';
+
 import { helpersFor, type OnFailure } from './helpers.js';
 import { addVitestHooks, globalHooks } from './hooks.js';
+import { failureInVitest, type VitestTask } from './vitest-failures.js';
 
 const onFailure: OnFailure = (report, unknown) => {
   const { afterEach } = globalThis as {

@@ -1,8 +1,8 @@
 /** For vitest: `const tests = useServer()`, then `tests.server` in each test. */
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { failureInVitest } from './failure-reports.js';
 import { helpersFor, type OnFailure, type UseCluster, type UseServer } from './helpers.js';
 import { addVitestHooks } from './hooks.js';
+import { failureInVitest } from './vitest-failures.js';
 
 export type { ClusterForTests, UseClusterOptions } from './cluster-for-tests.js';
 export type { UseCluster, UseServer } from './helpers.js';

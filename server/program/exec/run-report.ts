@@ -1,9 +1,9 @@
 /** `VALKEY_TS_REPORT` under `valkey-ts exec`: one report of all servers, if the run fails. */
 import { basename } from 'node:path';
+import { reportFailure } from '../../in-process/report/failures.js';
 import { Recording, type Reported } from '../../in-process/report/recording.js';
 import { writeRecording } from '../../in-process/report/report.js';
 import type { ValkeyServer } from '../../index.js';
-import { reportFailure } from '../../testing/failure-reports.js';
 import type { RunningServer } from './servers.js';
 
 export class RunReport {

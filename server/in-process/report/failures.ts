@@ -1,9 +1,9 @@
-/** With `VALKEY_TS_REPORT=folder`, each failed test leaves a report there. */
+/** With `VALKEY_TS_REPORT=directory`, each failed test or run of `exec` leaves a report there. */
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf } from '../../protocol/thrown.js';
-import type { ReportOptions } from '../index.js';
+import { codeOf } from '../../../protocol/thrown.js';
+import type { ReportOptions } from './report.js';
 
 /** What a runner knows of a test that has failed. @internal */
 export interface Failure {
@@ -50,25 +50,4 @@ function claimFile(folder: string, title: string): string {
       if (codeOf(error) !== 'EEXIST') throw error;
     }
   }
-}
-
-/** A test or suite of vitest. @internal */
-export interface VitestTask {
-  readonly name: string;
-  readonly suite?: VitestTask;
-  /** Whether it is expected to fail. */
-  readonly fails?: boolean;
-  readonly result?: {
-    readonly state: string;
-    readonly errors?: readonly unknown[];
-    /** Set when the test and its hooks have ended. */
-    readonly duration?: number;
-  };
-}
-
-/** Reports a test of vitest, if it has failed. @internal */
-export function failureInVitest(task: VitestTask, report: (failure: Failure) => void): void {
-  if (task.result?.state !== 'fail' || task.fails) return;
-  const names = (one?: VitestTask): string[] => (one?.name ? [...names(one.suite), one.name] : []);
-  report({ title: names(task).join(' > '), error: task.result.errors?.at(-1) });
 }
