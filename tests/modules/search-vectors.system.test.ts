@@ -77,9 +77,9 @@ const filterOf = (list) => {
   return { size: set.size, has: (one) => set.has(one), documents: () => list };
 };
 
-function recall(pair, more = {}, among = undefined) {
+function recall(pair, more = {}, among = undefined, queries = 50) {
   let hits = 0;
-  for (let i = 0; i < 50; i++) {
+  for (let i = 0; i < queries; i++) {
     const query = pair.draw();
     const wanted = documentsOf(pair.exact(query, 10, among));
     const found = documentsOf(pair.find(query, 10, more));
@@ -87,7 +87,7 @@ function recall(pair, more = {}, among = undefined) {
     assert.ok(found.every((one) => pair.model.has(one) && (among?.includes(one) ?? true)));
     hits += found.filter((one) => wanted.includes(one)).length;
   }
-  return hits / 500;
+  return hits / (10 * queries);
 }
 
 for (const metric of Object.keys(DISTANCES)) {
@@ -131,12 +131,12 @@ t.test('HNSW keeps its recall through updates and removals, and gives memory bac
   const pair = start(t, { algorithm: 'HNSW', dimensions: 24 });
   const count = runSize(4000, 10_000);
   for (let i = 0; i < count; i++) pair.add();
-  const [fresh, full] = [recall(pair, { efRuntime: 20 }), pair.index.bytes];
+  const [fresh, full] = [recall(pair, { efRuntime: 20 }, undefined, 300), pair.index.bytes];
   for (const document of [...pair.model.keys()]) pair.replace(document, pair.draw());
-  t.ok(recall(pair, { efRuntime: 20 }) > fresh - 0.05);
+  t.ok(recall(pair, { efRuntime: 20 }, undefined, 300) > fresh - 0.05);
   t.ok(pair.index.bytes < 1.05 * full);
   for (const document of [...pair.model.keys()].slice(count / 5)) pair.remove(document);
-  t.ok(recall(pair, { efRuntime: 20 }) > fresh - 0.05);
+  t.ok(recall(pair, { efRuntime: 20 }, undefined, 300) > fresh - 0.05);
   t.ok(pair.index.bytes < 0.4 * full);
   for (const document of [...pair.model.keys()]) pair.remove(document);
   t.equal(pair.index.bytes, 0);
@@ -181,6 +181,29 @@ for (const metric of Object.keys(DISTANCES)) {
     }
     t.ok(misses < 0.03 * 5 * queries, `${misses} misses in ${queries} queries`);
     t.equal(index.size, model.size);
+  });
+}
+
+for (const [name, isRemoved] of Object.entries({
+  'the oldest': (document, count) => document < 0.9 * count,
+  'nine in ten': (document) => document % 10 !== 0,
+  'whole groups': (document) => document % 31 > 4,
+})) {
+  t.test(`groups of vectors stay connected after ${name} are removed`, async (t) => {
+    const options = { algorithm: 'HNSW', dimensions: 24, m: 8, efConstruction: 60 };
+    const [thinned, fresh] = [start(t, options), start(t, options)];
+    const centers = Array.from({ length: 31 }, thinned.draw);
+    const count = 8000;
+    for (let i = 1; i <= count; i++)
+      thinned.add(thinned.draw().map((x, j) => x + 2 * centers[i % 31][j]));
+    for (let i = 1; i <= count; i++) if (isRemoved(i, count)) thinned.remove(i);
+    for (const vector of thinned.model.values()) fresh.add(vector);
+    const missed = ({ find, model }) =>
+      [...model.values()].filter((vector) => find(vector, 10)[0].distance > 0).length;
+    t.ok(
+      missed(thinned) <= missed(fresh) + 3,
+      `${missed(thinned)} are missed; ${missed(fresh)} in a new index`,
+    );
   });
 }
 

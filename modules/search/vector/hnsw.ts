@@ -4,7 +4,9 @@
  * Of equal vectors only one is linked, and the others are its copies: they would else fill each other's lists, and a
  * walk would find no way out of them.
  *
- * A removed node leaves at once. Each link to it and each link from it is replaced by one between its neighbors.
+ * A removed node leaves at once. Each link to it and each link from it is replaced by one between its neighbors. Such
+ * links are short, while groups of vectors depend on the long links of their oldest members. So each removal also probes a
+ * few other nodes, and links those that a search can no longer reach.
  *
  * Source: Malkov, Yashunin, "Efficient and robust approximate nearest neighbor search using Hierarchical Navigable
  * Small World graphs" (2016).
@@ -23,6 +25,12 @@ import { Walk } from './walk.js';
 const MAX_M = 256;
 /** `select` examines this many candidates at a time, as it may not need the rest. */
 const SELECTION_WINDOW = 32;
+/** With fewer, a graph with a small M loses recall when its oldest nodes are removed. */
+const PROBES_PER_REMOVAL = 4;
+/** Narrower than a query, so that a probe fails first. */
+const PROBE_WIDTH = 2;
+/** Steps of the golden ratio spread the probes evenly over the rows, even while their number changes. */
+const PROBE_STEP = (Math.sqrt(5) - 1) / 2;
 const ALL_STEPS = Number.POSITIVE_INFINITY;
 
 export interface GraphOptions {
@@ -47,6 +55,8 @@ export class Graph {
   private readonly efConstruction: number;
   /** A node of the top layer, where every search begins. */
   private entry = NO_NODE;
+  /** The row of the last probe, as a fraction of the linked rows. */
+  private probePosition = 0;
   private readonly walk: Walk;
   /** For the next query. One that pauses keeps its own. */
   private spareWalk: Walk | null = null;
@@ -132,8 +142,33 @@ export class Graph {
         if (source !== NO_NODE) this.link(source, target, layer);
       }
     }
+    if (level >= 0) for (let i = 0; i < PROBES_PER_REMOVAL; i++) this.probeNext();
     nodes.rows[node] = row;
     links.detach(node);
+  }
+
+  /**
+   * Searches for the vector of one node. Where the search ends short of the node, the two are linked. `select` keeps such
+   * a link, because no other neighbor is nearer to the node.
+   */
+  private probeNext(): void {
+    const { links, nodes, walk } = this;
+    this.probePosition = (this.probePosition + PROBE_STEP) % 1;
+    const node = nodes.ofRow[Math.floor(this.probePosition * nodes.linked)] as number;
+    const level = Math.min(links.levelOf(node), links.levelOf(this.entry));
+    if (level < 0) return;
+    this.measureFrom(node);
+    let nearest = this.descend(walk, level);
+    for (let layer = level; layer >= 0; layer--) {
+      this.measureFrom(node);
+      walk.begin(nearest, layer, layer === 0 ? PROBE_WIDTH : 1);
+      walk.advance(ALL_STEPS);
+      const { items } = walk.found.drain();
+      if (items.includes(node)) return;
+      nearest = items[0] as number;
+      this.link(nearest, node, layer);
+      this.link(node, nearest, layer);
+    }
   }
 
   /** Returns up to `k` near nodes, the nearest first. Pauses after each `steps` nodes. */
@@ -242,13 +277,17 @@ export class Graph {
     links.write(from, layer, list, count);
   }
 
-  /** The nodes that link to one, as far as they are near it. */
-  private sourcesOf(node: number, layer: number): Int32Array {
-    const { links, walk } = this;
+  /** The nodes that link to one, as far as they are near it or its own neighbors. */
+  private sourcesOf(node: number, layer: number): number[] {
+    const { links, list, walk } = this;
     this.measureFrom(node);
     walk.begin(node, layer, 2 * links.limit(layer));
     walk.advance(links.limit(layer));
-    return walk.found.drain().items.filter((other) => links.has(other, node, layer));
+    const near = walk.found.drain().items;
+    const far = list
+      .subarray(0, links.read(node, layer, list))
+      .filter((one) => !near.includes(one));
+    return [...near, ...far].filter((other) => links.has(other, node, layer));
   }
 
   /** The nearest of `others` to `node` that fits. */
