@@ -38,11 +38,12 @@ for (const page of PAGES) {
   });
 }
 
-t.test('The README leads to each page of the manual', async (t) => {
-  const linked = linksOf('README.md').map(({ file }) => file);
-  const manual = PAGES.filter((page) => /^docs\/[^/]+$/.test(page));
-  t.strictSame(
-    manual.filter((page) => !linked.includes(page)),
-    [],
-  );
-});
+for (const index of ['README.md', 'docs/README.md'])
+  t.test(`${index} leads to each page of the manual`, async (t) => {
+    const linked = [index, ...linksOf(index).map(({ file }) => file)];
+    const manual = PAGES.filter((page) => /^docs\/[^/]+$/.test(page));
+    t.strictSame(
+      manual.filter((page) => !linked.includes(page)),
+      [],
+    );
+  });
