@@ -16,22 +16,34 @@ export interface ShownReply {
 }
 
 export function replyOf({ cutReplyBytes, reply }: CommandEvent): ShownReply {
-  if (cutReplyBytes > 0) {
+  const values = cutReplyBytes > 0 ? null : valuesIn(reply);
+  if (values === null) {
     // Half a reply cannot be decoded, so its lines are shown without the headers of RESP.
     const lines = reply.split('\r\n').filter((line) => !/^[*$%~>=]\d*$/.test(line));
-    const text = `${textOf(lines.join('\n'), true)}\n… and ${size(cutReplyBytes)} more`;
+    const rest = cutReplyBytes > 0 ? `\n… and ${size(cutReplyBytes)} more` : '';
+    const text = textOf(lines.join('\n'), true) + rest;
     return { text, line: text.replaceAll('\n', ' '), isError: false };
   }
-  const decoder = new Decoder({ buffers: true });
-  decoder.add(arrayOfBytes(reply));
-  const values: (ReplyValue | Push)[] = [];
-  for (let value = decoder.next(); value !== undefined; value = decoder.next()) values.push(value);
   if (values.length === 0) return { text: '(no reply)', line: '(no reply)', isError: false };
   return {
     text: values.map((value) => replyText(value)).join('\n'),
     line: values.map(lineOf).join('  '),
     isError: values[0] instanceof ReplyError,
   };
+}
+
+/** Null if the bytes are not RESP, such as the RDB file that answers SYNC. */
+function valuesIn(reply: string): (ReplyValue | Push)[] | null {
+  const decoder = new Decoder({ buffers: true });
+  decoder.add(arrayOfBytes(reply));
+  const values: (ReplyValue | Push)[] = [];
+  try {
+    for (let value = decoder.next(); value !== undefined; value = decoder.next())
+      values.push(value);
+  } catch {
+    return null;
+  }
+  return values.length === 0 && reply !== '' ? null : values;
 }
 
 function lineOf(value: ReplyValue | Push): string {

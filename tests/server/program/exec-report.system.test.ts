@@ -115,3 +115,10 @@ t.test('workers share the limits, and each has its data', async (t) => {
     t.strictSame(await findings(page), []);
   });
 });
+
+t.test('a reply that is not RESP is shown as text', WITH_BROWSER, async (t) => {
+  const script = 'redis-cli --rdb copy.rdb && exit 3';
+  const { code, url } = await failing(t, shell(script, '--repl-diskless-sync-delay', '0'));
+  await shows(await openPage(t, url), '.events', /SYNC.*EOF:/);
+  t.equal(code, 3);
+});
