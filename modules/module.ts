@@ -64,6 +64,9 @@ export {
   writeKey,
   writeValue,
 } from './values.js';
+
+import type { Versioned } from '../protocol/versions.js';
+
 export type { Caller, Pause, Steps, TimeLimit, Wait } from './work.js';
 
 /** Commands, data types and settings that extend a server. */
@@ -183,6 +186,8 @@ export interface ModuleHost<Settings = ModuleSettings> {
   libraryOf(call: Call): string;
   /** The parameter `emulate`, which never changes. @internal */
   readonly emulate: Emulated;
+  /** The version in the parameter `emulate`. @internal */
+  readonly emulation: PinnedFeatures;
   /** Whether data is being loaded, so that commands come from an AOF. @internal */
   readonly isLoading: boolean;
   /** Suggests `emulate redis` in the log, once. @param sign - What a client did, such as `sent SCORER`. @internal */
@@ -191,6 +196,13 @@ export interface ModuleHost<Settings = ModuleSettings> {
   readonly writer: BackgroundWriter;
   /** Null without `cluster-enabled`. @internal */
   readonly cluster: ModuleCluster | null;
+}
+
+/** What a built-in module needs of the server's `Emulation`. @internal */
+export interface PinnedFeatures {
+  readonly release: string | null;
+  has(feature: Versioned): boolean;
+  reportMissing(title: string, feature: Versioned): void;
 }
 
 /** A module's per-server state and event handlers. */

@@ -12,6 +12,7 @@ import {
   word,
 } from '../module.js';
 import { METRICS } from './index/schema.js';
+import { REDIS_ELEMENT_TYPES, VALKEY_ELEMENT_TYPES } from './vector/element-types.js';
 
 const words = (...tokens: readonly string[]): ArgumentSpec[] => tokens.map((token) => word(token));
 
@@ -46,9 +47,9 @@ const SHARD_OPTIONS = [
   oneOf('consistency', words('CONSISTENT', 'INCONSISTENT')),
 ];
 
-function vectorAlgorithm(token: string, ...options: ArgumentSpec[]): ArgumentSpec {
+function vectorAlgorithm(mode: Emulated, token: string, ...options: ArgumentSpec[]): ArgumentSpec {
   const attributes = block('attributes', [
-    clause('TYPE', word('FLOAT32')),
+    choice('TYPE', ...(mode === 'redis' ? REDIS_ELEMENT_TYPES : VALKEY_ELEMENT_TYPES)),
     integer('dimensions', { token: 'DIM' }),
     choice('DISTANCE_METRIC', ...METRICS),
     ...[integer('capacity', { token: 'INITIAL_CAP' }), ...options].map(optional),
@@ -69,8 +70,9 @@ function schemaFields(mode: Emulated): ArgumentSpec {
     ...inRedis(mode, text('matcher', { token: 'PHONETIC' }), word('INDEXEMPTY')),
   ];
   const algorithms = [
-    vectorAlgorithm('FLAT', integer('size', { token: 'BLOCK_SIZE' })),
+    vectorAlgorithm(mode, 'FLAT', integer('size', { token: 'BLOCK_SIZE' })),
     vectorAlgorithm(
+      mode,
       'HNSW',
       integer('links', { token: 'M' }),
       integer('ef-construction', { token: 'EF_CONSTRUCTION' }),
@@ -98,7 +100,9 @@ export function createArgs(mode: Emulated): ArgumentSpec[] {
     choice('ON', 'HASH', 'JSON'),
     clause('PREFIX', COUNT, many(text('prefix'))),
     LANGUAGE,
+    text('condition', { token: 'FILTER' }),
     double('score', { token: 'SCORE' }),
+    text('field', { token: 'SCORE_FIELD' }),
     ...words('SKIPINITIALSCAN', 'NOSTEM'),
     integer('length', { token: 'MINSTEMSIZE' }),
     oneOf('offsets', words('WITHOFFSETS', 'NOOFFSETS')),

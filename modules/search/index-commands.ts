@@ -21,8 +21,9 @@ import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { dropInSteps } from './index/deletion.js';
 import { checkPaths } from './index/document-readers.js';
 import { countsOf, type IndexCounts } from './index/info.js';
+import { checkEdition } from './index/older-editions.js';
 import { checkAccess } from './index/rights.js';
-import { isSameWords, schemaWords } from './index/schema.js';
+import { isSameWords, needsSearch13, schemaWords } from './index/schema.js';
 import type { SearchIndex } from './index/search-index.js';
 import { parseStoredDefinition } from './redis/create.js';
 import { leftOut } from './redis/left-out.js';
@@ -79,7 +80,10 @@ const create = searchCommand(
       // The index deletes its documents when it expires.
       checkAccess(host.callerOf(call), schema, 'write');
     }
-    if (!call.mustObey) checkPaths(call.keyspace, schema, schema.fields);
+    if (!call.mustObey) {
+      checkEdition(registry.edition, schema, schema.fields);
+      checkPaths(call.keyspace, schema, schema.fields);
+    }
     const max = limits['max-indexes'];
     if (registry.all.length >= max) {
       throw failure(
@@ -94,6 +98,7 @@ const create = searchCommand(
     const change = () => {
       if (registry.find(call.db, schema.name) !== undefined) throw exists;
       registry.create(call.db, schema);
+      if (needsSearch13(schema)) call.effects.usedNewerSyntax('verbatim');
       if (!readsBack) call.effects.propagateAs(['FT.CREATE', ...canonical.map(latin1)]);
     };
     define(call, state, change, exists);

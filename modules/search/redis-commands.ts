@@ -9,7 +9,8 @@ import { ALTER_ARGS, CURSOR_ARGS, INDEX } from './command-args.js';
 import type { Page } from './cursors.js';
 import { WIDEST_LIMITS } from './index/create.js';
 import { checkPaths } from './index/document-readers.js';
-import { schemaWords } from './index/schema.js';
+import { checkEdition } from './index/older-editions.js';
+import { needsSearch13, schemaWords } from './index/schema.js';
 import { define } from './index-commands.js';
 import { listReply } from './query/list-reply.js';
 import { tagValues } from './query/tag-values.js';
@@ -36,8 +37,11 @@ const alter = searchCommand(
       wordsFrom(call, 2),
       call.mustObey ? WIDEST_LIMITS : host.settings,
     );
-    if (!call.mustObey)
-      checkPaths(call.keyspace, schema, schema.fields.slice(index.schema.fields.length));
+    if (!call.mustObey) {
+      const added = schema.fields.slice(index.schema.fields.length);
+      checkEdition(registry.edition, schema, added);
+      checkPaths(call.keyspace, schema, added);
+    }
     const requests = [
       ['FT.DROPINDEX', schema.name],
       ['FT.CREATE', ...schemaWords(schema)],
@@ -45,6 +49,7 @@ const alter = searchCommand(
     ];
     const change = () => {
       registry.replace(index, schema);
+      if (needsSearch13(schema)) call.effects.usedNewerSyntax('verbatim');
       for (const words of requests) call.effects.propagateAs(words.map(latin1));
     };
     define(call, state, change, failure('Index was changed on another node at the same time'));

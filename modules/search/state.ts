@@ -5,6 +5,7 @@ import type { AuxiliaryData, Database, ModuleHost, ModuleState } from '../module
 import { SearchCluster } from './cluster/cluster.js';
 import { Cursors } from './cursors.js';
 import { DIALECTS, type Dialect } from './dialects/dialect.js';
+import { compileIndexFilter } from './dialects/index-filter.js';
 import { IndexExpiry } from './index/deletion.js';
 import { countsOf } from './index/info.js';
 import { metricsOf } from './index/metrics.js';
@@ -28,7 +29,7 @@ export class SearchState implements ModuleState {
 
   constructor(host: SearchHost) {
     this.host = host;
-    this.registry = new Registry(host);
+    this.registry = new Registry(host, compileIndexFilter);
     this.expiry = new IndexExpiry(host, this.registry);
     this.dialect = DIALECTS[host.emulate];
     this.cursors = new Cursors(host.keyspace);

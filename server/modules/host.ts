@@ -6,6 +6,7 @@ import type {
   Caller,
   Emulated,
   ModuleHost,
+  PinnedFeatures,
   Pause as StepPause,
   Steps,
   TimeLimit,
@@ -76,6 +77,10 @@ export class Host implements ModuleHost<unknown> {
 
   get emulate(): Emulated {
     return this.context.emulation.name;
+  }
+
+  get emulation(): PinnedFeatures {
+    return this.context.emulation;
   }
 
   expectsRedis(sign: string): void {

@@ -18,12 +18,14 @@ const TYPES = [
   'TEXT NOSTEM WITHSUFFIXTRIE',
   'VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC IP',
   'VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 4',
+  'VECTOR FLAT 6 TYPE BFLOAT16 DIM 2 DISTANCE_METRIC COSINE',
 ];
 
 export const REDIS_TYPES = [
   ...TYPES,
   'GEO',
   'GEO NOINDEX',
+  'VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2',
   'TAG WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING',
   'TEXT WEIGHT 0.5 PHONETIC dm:en',
 ];
@@ -37,6 +39,9 @@ export function randomDefinition(random: Random, types = TYPES): string[] {
     ['PUNCTUATION', name() || '.'],
     ['NOOFFSETS'],
     ['MINSTEMSIZE', '2'],
+    ['SCORE', oneOf(random, ['0', '-0', '0.1', '0.123456789', '0.999999999'])],
+    ['SCORE_FIELD', name() || 'a'],
+    ['FILTER', '@a > 1'],
   ];
   const fields = Array.from({ length: 1 + random.int(4) }, () => [
     ...[name(), 'AS', name(), ...oneOf(random, types).split(' ')],

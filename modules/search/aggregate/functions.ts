@@ -17,8 +17,18 @@ function power(base: number, exponent: number): number {
   return base === 1 || (base === -1 && Math.abs(exponent) === Infinity) ? 1 : base ** exponent;
 }
 
-function comparison(holds: (order: number) => boolean): BinaryOperator {
-  return (a, b) => Number(holds(compare(a, b)));
+/** @param comparison - Makes an operator from a test of the order of its operands. */
+export function comparisons(
+  comparison: (holds: (order: number) => boolean) => BinaryOperator,
+): OperatorTable[number] {
+  return {
+    '<=': comparison((order) => order <= 0),
+    '>=': comparison((order) => order >= 0),
+    '==': comparison((order) => order === 0),
+    '!=': comparison((order) => order !== 0),
+    '<': comparison((order) => order < 0),
+    '>': comparison((order) => order > 0),
+  };
 }
 
 /** By precedence, the weakest first. They associate to the left, except `^` on a level of its own. A longer symbol stands before its beginning. */
@@ -29,14 +39,7 @@ export const OPERATORS: OperatorTable = [
     '||': (a, b) => Number(isTrue(a) || isTrue(b)),
     '&&': (a, b) => Number(isTrue(a) && isTrue(b)),
   },
-  {
-    '<=': comparison((order) => order <= 0),
-    '>=': comparison((order) => order >= 0),
-    '==': comparison((order) => order === 0),
-    '!=': comparison((order) => order !== 0),
-    '<': comparison((order) => order < 0),
-    '>': comparison((order) => order > 0),
-  },
+  comparisons((holds) => (a, b) => Number(holds(compare(a, b)))),
   { '+': arithmetic((a, b) => a + b), '-': arithmetic((a, b) => a - b) },
   {
     '*': arithmetic((a, b) => a * b),

@@ -53,7 +53,7 @@ export interface AggregatePlan {
   readonly cursor: { readonly count: number; readonly maxIdleMs: number } | null;
 }
 
-const KEY_NAME = '__key';
+export const KEY_NAME = '__key';
 /** Without MAX, SORTBY keeps so many rows, as in valkey-search. */
 export const DEFAULT_SORT_MAX = 10;
 const MAX_STAGES = 1000;

@@ -12,9 +12,10 @@ import {
   unexpected,
   unlessRefused,
 } from '../syntax/arguments.js';
-import { parseNumber } from '../syntax/numbers.js';
+import { parseNumber, shortestFloat } from '../syntax/numbers.js';
 import { PARAMETERS, type SearchSettings } from '../syntax/settings.js';
 import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
+import { type ElementType, VALKEY_ELEMENT_TYPES } from '../vector/element-types.js';
 import {
   type Field,
   isSameWords,
@@ -111,7 +112,8 @@ export class CanonicalReader extends ArgumentReader {
 }
 
 /** A schema from a file has not been through the parser. @throws {Refusal} When FT.CREATE could not have made it. */
-export function checkSchema({ fields }: Schema): void {
+export function checkSchema({ fields, score }: Schema): void {
+  checkScore(score);
   if (new TextSet(fields.map(({ alias }) => alias)).size < fields.length) {
     throw failure('Two fields have the same alias');
   }
@@ -153,28 +155,28 @@ function readOption(words: ArgumentReader, schema: Draft, limits: SearchSettings
     case 'ON':
       schema.keyType = argument(() => words.choice(['HASH', 'JSON']));
       return;
-    case 'PREFIX': {
-      const count = argument(() => words.count(MAX_UINT32));
-      if (count > words.remaining) {
-        throw failure(`Bad arguments for PREFIX: \`${count}\` is outside acceptable bounds`);
-      }
-      const max = limits['max-prefixes'];
-      if (count > max) {
-        throw failure(`Number of prefixes (${count}) exceeds the maximum allowed (${max})`);
-      }
-      schema.prefixes = count === 0 ? [''] : words.take(count);
+    case 'PREFIX':
+      schema.prefixes = readPrefixes(
+        words,
+        argument(() => words.count(MAX_UINT32)),
+        limits,
+      );
       return;
-    }
     case 'LANGUAGE':
       argument(() => words.choice(['ENGLISH']));
       return;
-    case 'SCORE': {
-      const score = argument(() => words.next());
-      if (parseNumber(score) === 1) return;
-      throw failure(
-        `\`SCORE\` parameter with a value \`${score}\` is not supported. The only supported value is \`1.0\``,
-      );
-    }
+    case 'SCORE':
+      // An RDB file has it as a 32-bit float.
+      schema.score = shortestFloat(parseNumber(argument(() => words.next())));
+      checkScore(schema.score);
+      if (schema.score === 1) delete schema.score;
+      return;
+    case 'SCORE_FIELD':
+      schema.scoreField = argument(() => readValue(words, Infinity));
+      return;
+    case 'FILTER':
+      schema.filter = argument(() => readValue(words, limits['query-string-bytes']));
+      return;
     case 'SKIPINITIALSCAN':
       schema.skipsInitialScan = true;
       return;
@@ -202,12 +204,33 @@ function readOption(words: ArgumentReader, schema: Draft, limits: SearchSettings
       schema.punctuation = optionValue(keyword, () => words.next());
       if (schema.punctuation === '') throw failure('PUNCTUATION string cannot be empty');
       return;
-    case 'FILTER':
     case 'PAYLOAD_FIELD':
       throw failure(`The parameter \`${keyword}\` is not supported`);
     default:
       throw failure(`Unexpected parameter \`${word}\`, expecting \`SCHEMA\``);
   }
+}
+
+function readPrefixes(words: ArgumentReader, count: number, limits: SearchSettings): string[] {
+  if (count > words.remaining) {
+    throw failure(`Bad arguments for PREFIX: \`${count}\` is outside acceptable bounds`);
+  }
+  const max = limits['max-prefixes'];
+  if (count > max) {
+    throw failure(`Number of prefixes (${count}) exceeds the maximum allowed (${max})`);
+  }
+  return count === 0 ? [''] : words.take(count);
+}
+
+function readValue(words: ArgumentReader, maxBytes: number): string {
+  const value = words.next();
+  if (value === '') throw failure('the value is empty');
+  if (value.length > maxBytes) throw failure(`the value is longer than ${maxBytes} bytes`);
+  return value;
+}
+
+function checkScore(score = 1): void {
+  if (!(score >= 0 && score <= 1)) throw failure('`SCORE` must be between 0.0 and 1.0');
 }
 
 /** The part of a name that decides its hash slot, if it has one. */
@@ -274,7 +297,7 @@ function readField(names: FieldNames, words: ArgumentReader, limits: SearchSetti
   if (type === 'NUMERIC') field = { ...names, type };
   else if (type === 'TAG') field = { ...names, type, ...readTag(words) };
   else if (type === 'TEXT') field = { ...names, type, ...readText(words) };
-  else field = { ...names, type, ...readVector(words, limits) };
+  else field = { ...names, type, ...readVector(words, limits, VALKEY_ELEMENT_TYPES) };
   // Every field can be sorted by, as it was stored.
   if (words.acceptOption('SORTABLE')) words.acceptOption('UNF');
   return field;
@@ -320,7 +343,11 @@ const VECTOR_NUMBERS = {
   HNSW: { ...COMMON_NUMBERS, M: 'm', EF_CONSTRUCTION: 'efConstruction', EF_RUNTIME: 'efRuntime' },
 } as const;
 
-export function readVector(outer: ArgumentReader, limits: SearchSettings) {
+export function readVector(
+  outer: ArgumentReader,
+  limits: SearchSettings,
+  types: readonly ElementType[],
+) {
   const algorithm = outer.choice(['FLAT', 'HNSW']);
   const count = outer.count(MAX_UINT32);
   if (count === 0) throw failure('distance must be positive');
@@ -332,7 +359,7 @@ export function readVector(outer: ArgumentReader, limits: SearchSettings) {
   const words = new ArgumentReader(outer.take(count));
   const numbers = { ...VECTOR_DEFAULTS, dimensions: NaN };
   let metric: VectorField['metric'] | undefined;
-  let hasType = false;
+  let elementType: ElementType | undefined;
   while (words.remaining > 0) {
     const { keyword } = words;
     const word = words.next();
@@ -342,16 +369,16 @@ export function readVector(outer: ArgumentReader, limits: SearchSettings) {
     if (number !== undefined) numbers[number] = optionValue(keyword, () => words.count(MAX_UINT32));
     else if (keyword === 'DISTANCE_METRIC')
       metric = optionValue(keyword, () => words.choice(METRICS));
-    else if (keyword === 'TYPE') hasType = optionValue(keyword, () => !!words.choice(['FLOAT32']));
+    else if (keyword === 'TYPE') elementType = optionValue(keyword, () => words.choice(types));
     else throw unexpected(word);
   }
   if (Number.isNaN(numbers.dimensions)) throw failure('Missing dimensions parameter.');
   // valkey-search before 1.2 accepts a block size of 0.
   if (limits === WIDEST_LIMITS) numbers.blockSize ||= VECTOR_DEFAULTS.blockSize;
   checkVectorNumbers(numbers, limits);
-  if (!hasType) throw failure('Missing vector TYPE parameter.');
+  if (elementType === undefined) throw failure('Missing vector TYPE parameter.');
   if (metric === undefined) throw failure('Missing DISTANCE_METRIC parameter.');
-  return { algorithm, metric, ...numbers };
+  return { algorithm, elementType, metric, ...numbers };
 }
 
 function checkVectorNumbers(

@@ -25,6 +25,12 @@ import type { Keyspace, Ref } from '../../module.js';
 import { NameBuffer } from '../store/names.js';
 import { failure, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
+import {
+  NO_VECTOR,
+  type VectorShape,
+  vectorOfBlob,
+  vectorOfNumbers,
+} from '../vector/element-types.js';
 import type { Field, Schema } from './schema.js';
 
 /** The methods by which a reply can show a field. They differ for a JSON path with several matches. */
@@ -55,7 +61,7 @@ export interface DocumentReader {
    *
    * @param isList - Whether each array that a path matches is a vector of its own.
    */
-  vectors(identifier: string, dimensions: number, isList: boolean): Uint8Array[];
+  vectors(identifier: string, shape: VectorShape, isList: boolean): Uint8Array[];
   /** Names and values of all fields, in turns. */
   everything(): string[];
 }
@@ -66,7 +72,6 @@ const MAX_BYTES_PER_FLOAT = 128;
 const BYTES_PER_TEXT = 64;
 /** A typed array, and its buffer. */
 const BYTES_PER_VECTOR = 256;
-const NO_VECTOR = new Uint8Array(0);
 
 /** Copies bytes of a document to the heap. There is room for one more copy, such as that in lower case. */
 function textOf(
@@ -127,9 +132,11 @@ export class HashDocumentReader implements DocumentReader {
     return value === undefined ? [] : [value];
   }
 
-  vectors(identifier: string): Uint8Array[] {
+  vectors(identifier: string, shape: VectorShape): Uint8Array[] {
     const view = this.find(identifier);
-    return view === undefined ? [] : [view.bytes.subarray(view.start, view.end)];
+    return view === undefined
+      ? []
+      : [vectorOfBlob(shape, view.bytes.subarray(view.start, view.end))];
   }
 
   everything(): string[] {
@@ -144,10 +151,11 @@ export class HashDocumentReader implements DocumentReader {
 /** A path that cannot be parsed would leave its field empty in silence. @throws {Refusal} */
 export function checkPaths(
   keyspace: Keyspace,
-  { keyType }: Schema,
+  { keyType, scoreField }: Schema,
   fields: readonly Field[],
 ): void {
-  for (const { identifier } of keyType === 'JSON' ? fields : []) {
+  if (keyType !== 'JSON') return;
+  for (const identifier of fields.map((field) => field.identifier).concat(scoreField ?? [])) {
     const { error } = workspaceOf(keyspace).path(identifier);
     if (error !== null) throw failure(`Invalid JSONPath \`${identifier}\`: ${error.message}`);
   }
@@ -247,23 +255,23 @@ export class JsonDocumentReader implements DocumentReader {
     return texts;
   }
 
-  vectors(identifier: string, dimensions: number, isList: boolean): Uint8Array[] {
+  vectors(identifier: string, shape: VectorShape, isList: boolean): Uint8Array[] {
     const matches = this.select(identifier);
     const nodes = isList ? matches.filter((node) => kindOf(node) !== 'null') : matches;
     if (nodes.length === 0) return [];
     if (!nodes.some(isArray) || (!isList && nodes.length > 1))
-      return [this.vectorOf(this.value(identifier) as string, dimensions)];
+      return [this.vectorOf(this.value(identifier) as string, shape)];
     return nodes.map((node) =>
-      isArray(node) ? this.vectorIn(node, dimensions) : this.vectorOf(this.json(node), dimensions),
+      isArray(node) ? this.vectorIn(node, shape) : this.vectorOf(this.json(node), shape),
     );
   }
 
   /** Parses the numbers of an array where they are stored. */
-  private vectorIn(array: Node, dimensions: number): Uint8Array {
+  private vectorIn(array: Node, shape: VectorShape): Uint8Array {
     const { blocks } = this.workspace;
-    if (blocks.countOf(array) !== dimensions) return NO_VECTOR;
+    if (blocks.countOf(array) !== shape.dimensions) return NO_VECTOR;
     this.keyspace.heap.reserve(BYTES_PER_VECTOR);
-    const floats = fewNumbers(Float32Array, dimensions);
+    const floats = fewNumbers(Float32Array, shape.dimensions);
     for (const element = new Children(blocks, array); element.next(); ) {
       if (isContainer(element)) return NO_VECTOR;
       const { at, bytes } = element;
@@ -272,18 +280,18 @@ export class JsonDocumentReader implements DocumentReader {
       if (Number.isNaN(number)) return NO_VECTOR;
       floats[element.index] = number;
     }
-    return new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength);
+    return vectorOfNumbers(shape, floats);
   }
 
   /** From the text of an array of numbers. */
-  private vectorOf(text: string, dimensions: number): Uint8Array {
-    if (text.length > MAX_BYTES_PER_FLOAT * dimensions) return NO_VECTOR;
+  private vectorOf(text: string, shape: VectorShape): Uint8Array {
+    if (text.length > MAX_BYTES_PER_FLOAT * shape.dimensions) return NO_VECTOR;
     this.keyspace.heap.reserve(BYTES_PER_VECTOR + 16 * text.length);
     const parts = text.replace(/^\[|\]$/g, '').split(',');
     const numbers = parts.filter((part) => trimBlanks(part) !== '').map(parseNumber);
     return numbers.some(Number.isNaN)
       ? NO_VECTOR
-      : new Uint8Array(Float32Array.from(numbers).buffer);
+      : vectorOfNumbers(shape, Float32Array.from(numbers));
   }
 
   everything(): string[] {

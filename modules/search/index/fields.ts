@@ -178,7 +178,7 @@ export class VectorFieldIndex implements FieldIndex {
 
   update(document: number, source: DocumentReader | null): boolean {
     const { dimensions, identifier } = this.field;
-    const vectors = source?.vectors(identifier, dimensions, this.rules.hasVectorLists) ?? [];
+    const vectors = source?.vectors(identifier, this.field, this.rules.hasVectorLists) ?? [];
     const isValid = vectors.every(({ length }) => length === 4 * dimensions);
     this.vectors.set(document, isValid ? vectors : []);
     return isValid;

@@ -50,7 +50,9 @@ function infoRecord(index: SearchIndex) {
     index_definition: pairs({
       key_type: schema.keyType,
       prefixes: schema.prefixes,
-      default_score: bulk(1),
+      ...(schema.filter !== undefined && { filter: schema.filter }),
+      default_score: bulk(schema.score ?? 1),
+      ...(schema.scoreField !== undefined && { score_field: schema.scoreField }),
     }),
     attributes: schema.fields.map((field, i) =>
       pairs({
@@ -66,6 +68,7 @@ function infoRecord(index: SearchIndex) {
     total_term_occurrences: counts.occurrences,
     num_terms: counts.terms,
     hash_indexing_failures: bulk(counts.failures),
+    ...(schema.filter !== undefined && { filter_rejected_keys: bulk(index.rejections) }),
     backfill_in_progress: bulk(flag(backfills > 0)),
     backfill_complete_percent: bulk(Math.max(1 - unscannedKeys / (keys || 1), 0).toFixed(6)),
     // A write is indexed before its reply, so only unlinked vectors are ever queued.
@@ -150,7 +153,7 @@ function vectorInfo(field: VectorField, size: number): InfoValue {
     dimensions: field.dimensions,
     distance_metric: field.metric,
     size: bulk(size),
-    data_type: 'FLOAT32',
+    data_type: field.elementType,
     algorithm: pairs({
       name: algorithm,
       ...(algorithm === 'FLAT'

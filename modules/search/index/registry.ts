@@ -1,25 +1,30 @@
 /** The indexes and aliases of one server. Names belong to a database. */
 
+import type { HeapGuard } from '../../../datatypes/heap.js';
 import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { NameMap } from '../../../protocol/bytes/name-map.js';
 import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Database, ModuleHost } from '../../module.js';
 import { failure } from '../syntax/arguments.js';
+import { Edition } from '../syntax/edition.js';
 import { MATCHING_RULES } from '../text/matching-rules.js';
 import { BackfillScan } from './backfill.js';
 import { HashDocumentReader, JsonDocumentReader } from './document-readers.js';
 import { PrefixTable } from './prefix-table.js';
 import { type Schema, schemaWords } from './schema.js';
-import { type BackfillCause, noSuchIndex, SearchIndex } from './search-index.js';
+import { type BackfillCause, type KeyTest, noSuchIndex, SearchIndex } from './search-index.js';
 
 /** The objects of an index, or of one of its fields, on the heap. */
 const BYTES_PER_PART = 4096;
+/** The closures of a compiled FILTER, for each byte of its text. */
+const BYTES_PER_FILTER_BYTE = 128;
 /** A name is also in the catalog of a cluster, and in the text of its file. */
 const retainedFor = (length: number) => 200 + 8 * length;
 
 function bytesOf(schema: Schema): number {
   const wordBytes = schemaWords(schema).reduce((sum, { length }) => sum + retainedFor(length), 0);
-  return BYTES_PER_PART * (1 + schema.fields.length) + wordBytes;
+  const filterBytes = BYTES_PER_FILTER_BYTE * (schema.filter?.length ?? 0);
+  return BYTES_PER_PART * (1 + schema.fields.length) + wordBytes + filterBytes;
 }
 
 export function indexExists(name: string, database: Database) {
@@ -36,13 +41,20 @@ class DatabaseIndexes {
   readonly flushed = new TextSet<string>();
 }
 
+/** Expressions belong to a higher layer. @throws {Refusal} When the schema's FILTER is invalid. */
+type FilterCompiler = (schema: Schema, heap: HeapGuard) => KeyTest | null;
+
 export class Registry {
+  readonly edition: Edition;
+  private readonly compileFilter: FilterCompiler;
   private readonly catalogs = new Map<Database, DatabaseIndexes>();
   private readonly host: ModuleHost<unknown>;
   /** The indexes whose failure has been logged. */
   private readonly failing = new WeakSet<Schema>();
 
-  constructor(host: ModuleHost<unknown>) {
+  constructor(host: ModuleHost<unknown>, compileFilter: FilterCompiler) {
+    this.edition = new Edition(host);
+    this.compileFilter = compileFilter;
     this.host = host;
   }
 
@@ -111,7 +123,12 @@ export class Registry {
       schema.keyType === 'HASH'
         ? new HashDocumentReader(keyspace)
         : new JsonDocumentReader(keyspace);
-    const index = new SearchIndex(schema, MATCHING_RULES[this.host.emulate], database, source);
+    const index = new SearchIndex(schema, database, {
+      admits: this.compileFilter(schema, keyspace.heap),
+      edition: this.edition,
+      rules: MATCHING_RULES[this.host.emulate],
+      source,
+    });
     keyspace.arena.outsideBytes += bytes;
     const catalog = this.catalog(database);
     catalog.prefixes.add(index);

@@ -1,6 +1,7 @@
 /** The definition of an index: what FT.CREATE says. Plain data. */
 import { failure } from '../syntax/arguments.js';
 import type { TextOptions } from '../text/analyzer.js';
+import type { VectorShape } from '../vector/element-types.js';
 
 interface Named {
   /** The name in queries. */
@@ -53,10 +54,9 @@ export interface TextField extends Named {
 
 export const METRICS = ['L2', 'IP', 'COSINE'] as const;
 
-export interface VectorField extends Named {
+export interface VectorField extends Named, VectorShape {
   readonly type: 'VECTOR';
   readonly algorithm: 'FLAT' | 'HNSW';
-  readonly dimensions: number;
   readonly metric: (typeof METRICS)[number];
   readonly m: number;
   readonly efConstruction: number;
@@ -84,8 +84,19 @@ export interface Schema extends TextOptions {
   readonly skipsInitialScan: boolean;
   /** TEMPORARY: after so long without use, the index is dropped with its documents. */
   readonly idleSeconds?: number;
+  /** FILTER: the expression that a key must satisfy to be indexed. */
+  readonly filter?: string;
+  /** SCORE: the factor for the relevance of a document without a number in `scoreField`. Omitted if it is 1. */
+  readonly score?: number;
+  readonly scoreField?: string;
   /** In the order of FT.INFO: valkey-search sorts them by alias, and Redis does not. */
   readonly fields: readonly Field[];
+}
+
+/** Whether valkey-search 1.2 would reject or misread the definition because of what 1.3 has added. */
+export function needsSearch13({ fields, filter, score, scoreField }: Schema): boolean {
+  const hasNewType = fields.some((one) => one.type === 'VECTOR' && one.elementType !== 'FLOAT32');
+  return hasNewType || (filter ?? score ?? scoreField) !== undefined;
 }
 
 export function sortedByAlias(fields: readonly Field[]): Field[] {
@@ -117,6 +128,9 @@ export function schemaWords(schema: Schema): string[] {
     [schema.name, 'ON', schema.keyType, 'PREFIX', prefixes.length, prefixes],
     schema.skipsInitialScan ? ['SKIPINITIALSCAN'] : [],
     schema.idleSeconds === undefined ? [] : ['TEMPORARY', schema.idleSeconds],
+    schema.filter === undefined ? [] : ['FILTER', schema.filter],
+    schema.score === undefined ? [] : ['SCORE', schema.score],
+    schema.scoreField === undefined ? [] : ['SCORE_FIELD', schema.scoreField],
     ['MINSTEMSIZE', schema.minStemSize, schema.hasOffsets ? 'WITHOFFSETS' : 'NOOFFSETS'],
     ['PUNCTUATION', schema.punctuation, 'STOPWORDS', stopWords.length, stopWords, 'SCHEMA'],
     schema.fields.flatMap((one) => [
@@ -148,7 +162,7 @@ function optionWords(field: Field): (string | number)[] {
       ];
     case 'VECTOR': {
       const words = Object.entries({
-        TYPE: 'FLOAT32',
+        TYPE: field.elementType,
         DIM: field.dimensions,
         DISTANCE_METRIC: field.metric,
         INITIAL_CAP: field.initialCapacity,

@@ -14,6 +14,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import { HEAP_FULL } from '../../../protocol/refusals/common.js';
 import type { Database, Keyspace, Ref } from '../../module.js';
+import { DocumentColumn } from '../store/column.js';
 import { DocumentSet } from '../store/document-set.js';
 import { Documents } from '../store/documents.js';
 import { NameQueue } from '../store/name-queue.js';
@@ -21,6 +22,8 @@ import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
+import type { Edition } from '../syntax/edition.js';
+import { parseNumber } from '../syntax/numbers.js';
 import type { MatchingRules } from '../text/matching-rules.js';
 import type { VectorIndex } from '../vector/index.js';
 import { BackfillScan } from './backfill.js';
@@ -61,9 +64,16 @@ export interface DocumentWatcher {
   documentChanged(document: number, isRemoved: boolean): void;
 }
 
+/** The compiled FILTER of an index. @param source - It shows the key. */
+export type KeyTest = (key: string, source: DocumentReader) => boolean;
+
+type IndexParts = Pick<SearchIndex, 'admits' | 'edition' | 'rules' | 'source'>;
+
 export class SearchIndex {
   readonly schema: Schema;
   readonly rules: MatchingRules;
+  readonly edition: Edition;
+  readonly admits: KeyTest | null;
   readonly keyspace: Keyspace;
   /** Changes with SWAPDB. */
   database: Database;
@@ -75,6 +85,8 @@ export class SearchIndex {
   readonly watchers = new Set<DocumentWatcher>();
   /** How often a value did not fit its field, or a document V8's heap. */
   failures = 0;
+  /** How often a key did not satisfy FILTER. */
+  rejections = 0;
   isClosed = false;
   /** Whether it was closed to be rebuilt with more fields. */
   isAltered = false;
@@ -85,6 +97,8 @@ export class SearchIndex {
   private readonly vectorIndexes: readonly VectorIndex[];
   /** When a document, or one of its indexed fields, expires. Keys are deleted later than that. */
   private readonly deadlines: NumberIndex;
+  /** The numbers in SCORE_FIELD. */
+  private readonly scores: DocumentColumn;
   /** Keys that could not be indexed for lack of memory. A query indexes them first. */
   private readonly stale = new TextSet();
   /** The latest expire time of what was left out while its key still existed. It returns if the clock is set back. */
@@ -95,10 +109,12 @@ export class SearchIndex {
   /** Keys that were scanned, and are still to be indexed. They accumulate while another index advances the scan. */
   private readonly pending: NameQueue;
 
-  constructor(schema: Schema, rules: MatchingRules, database: Database, source: DocumentReader) {
+  constructor(schema: Schema, database: Database, { admits, edition, rules, source }: IndexParts) {
     const { keyspace } = database;
     this.schema = schema;
     this.rules = rules;
+    this.edition = edition;
+    this.admits = admits;
     this.usedAtMs = elapsedWithSkips(keyspace.clock);
     this.database = database;
     this.keyspace = keyspace;
@@ -112,6 +128,7 @@ export class SearchIndex {
       field instanceof VectorFieldIndex ? field.vectors.index : [],
     );
     this.deadlines = new NumberIndex(keyspace.arena);
+    this.scores = new DocumentColumn(keyspace.arena, 'doubles');
     this.pending = new NameQueue(keyspace.arena);
   }
 
@@ -127,6 +144,12 @@ export class SearchIndex {
   /** The index of a field of the schema, whose type the caller knows. */
   field<T extends FieldIndex>(alias: string): T {
     return this.fields.get(alias) as T;
+  }
+
+  /** The factor for the relevance of a document. */
+  scoreOf(document: number): number {
+    const score = this.scores.get(document);
+    return Number.isFinite(score) ? score : (this.schema.score ?? 1);
   }
 
   touch(): void {
@@ -172,7 +195,8 @@ export class SearchIndex {
     const entry = documents.entryIn(database, document);
     if (entry === NONE || !source.open(entry)) return false;
     for (const { identifier } of this.schema.fields) source.find?.(identifier);
-    if (source.lapsedAtMs > -Infinity) return false;
+    if (this.schema.scoreField !== undefined) source.find?.(this.schema.scoreField);
+    if (this.admits?.(key, source) === false || source.lapsedAtMs > -Infinity) return false;
     // It stays stale if there is no memory for the deadline.
     this.stale.add(key);
     this.setDeadline(document, entry);
@@ -213,7 +237,7 @@ export class SearchIndex {
     const isExpired = entry !== NONE && database.isExpired(entry);
     if (isExpired)
       this.lapsedAtMs = Math.max(this.lapsedAtMs, this.keyspace.entries.expireAtMs(entry));
-    if (entry === NONE || isExpired || !source.open(entry)) {
+    if (entry === NONE || isExpired || !source.open(entry) || this.rejects(key)) {
       if (known >= 0) this.remove(known);
       return;
     }
@@ -227,6 +251,14 @@ export class SearchIndex {
     this.setDeadline(document, entry);
   }
 
+  /** Applies FILTER to the key that `source` shows. */
+  private rejects(key: string): boolean {
+    if (this.admits === null || this.admits(key, this.source)) return false;
+    this.rejections++;
+    this.lapsedAtMs = Math.max(this.lapsedAtMs, this.source.lapsedAtMs);
+    return true;
+  }
+
   private setDeadline(document: number, entry: Ref): void {
     const atMs = this.keyspace.entries.expireAtMs(entry);
     const deadline = Math.min(this.source.expireAtMs, atMs === NEVER ? Infinity : atMs);
@@ -235,6 +267,9 @@ export class SearchIndex {
 
   /** Indexes the key that `source` shows. Returns false if it must be left out. */
   private updateFields(document: number): boolean {
+    const { scoreField } = this.schema;
+    if (scoreField !== undefined)
+      this.scores.set(document, parseNumber(this.source.firstValue(scoreField) ?? ''));
     for (const { alias, flags, type } of this.schema.fields) {
       if (this.field(alias).update(document, this.source)) continue;
       this.failures++;
@@ -256,8 +291,9 @@ export class SearchIndex {
     const { documents, keyspace, source } = this;
     keyspace.heap.reserve(BYTES_PER_KEY * (documents.size + this.unscannedKeys));
     const keys = new TextSet();
-    // Only indexing a key tells whether it is valid.
-    while (this.rules.rejectsInvalidKeys && !this.isReady) this.backfillStep();
+    // Only indexing a key tells whether it is valid, and satisfies FILTER.
+    const isSelective = this.rules.rejectsInvalidKeys || this.admits !== null;
+    while (isSelective && !this.isReady) this.backfillStep();
     for (const key of this.stale) this.updateOrSkip(key);
     for (let i = 0; i < documents.end; i++) if (documents.has(i)) keys.add(documents.keyOf(i));
     if (this.isReady) return keys;
@@ -393,6 +429,7 @@ export class SearchIndex {
     for (const field of this.fields.values()) yield* field.free();
     yield* this.pending.free();
     yield* this.deadlines.free();
+    yield* this.scores.free();
     yield* this.documents.free();
   }
 }

@@ -6,7 +6,6 @@
  */
 
 import { keySlot, type SlotRange } from '../../../datatypes/store/slots/slots.js';
-import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { VectorFieldIndex } from '../index/fields.js';
 import type { DocumentWatcher, SearchIndex } from '../index/search-index.js';
@@ -262,7 +261,7 @@ export class Matches implements DocumentWatcher {
     const { accepts, index, settings } = this.scope;
     const isFiltered = this.filter.kind !== 'all' || accepts !== undefined;
     const neighbors = yield* index.field<VectorFieldIndex>(field).vectors.nearest({
-      vector: latin1(vector),
+      vector,
       k,
       prefilterRatio: parseNumber(settings['prefiltering-threshold-ratio']),
       ...(efRuntime !== undefined && { efRuntime }),
@@ -289,7 +288,7 @@ export class Matches implements DocumentWatcher {
     if (!isMatch) return false;
     if (knn === null) return true;
     const { vectors } = scope.index.field<VectorFieldIndex>(knn.field);
-    return vectors.distanceTo(document, latin1(knn.vector)) === distance;
+    return vectors.distanceTo(document, knn.vector) === distance;
   }
 
   /** Visits the matches that are still there, by distance or by number, until `visit` returns false. */

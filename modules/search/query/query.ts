@@ -1,7 +1,6 @@
 /** What FT.SEARCH and FT.AGGREGATE share: the query string with its KNN clause, and the options that bear on it. */
 
 import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
-import { fieldNamed } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import {
   ArgumentReader,
@@ -19,12 +18,13 @@ import { ALL, type QueryNode, type VectorRangeNode } from './filter.js';
 import { type FilterContext, FilterParser, NO_OFFSETS } from './filter-parser.js';
 import type { Scorer } from './ranking.js';
 import { withValkeyStemming } from './stemming.js';
+import { queryVector, vectorFieldNamed } from './vectors.js';
 
 export interface Knn {
   readonly k: number;
   readonly field: string;
-  /** 32-bit floats, little endian, one character per byte. */
-  readonly vector: string;
+  /** The bytes of 32-bit floats. */
+  readonly vector: Uint8Array;
   readonly efRuntime: number | undefined;
   /** The name of the distance in replies. */
   readonly scoreName: string;
@@ -188,17 +188,10 @@ export class QueryOptions {
   private parseKnn(text: string): Knn {
     const { settings } = this;
     const clause = readKnnClause(text);
-    const field = fieldNamed(this.index.schema, clause.field);
-    if (field.type !== 'VECTOR')
-      throw failure(`Index field \`${field.alias}\` is not a Vector index `);
+    const field = vectorFieldNamed(this.index.schema, clause.field);
     const knn = explained(SIMILARITY, () => {
       const count = (word: string) => parseCount(this.valueOf(word), MAX_UINT32);
-      const [k, vector] = [count(clause.k), this.valueOf(clause.vector)];
-      if (vector.length !== 4 * field.dimensions) {
-        throw failure(
-          `query vector blob size (${vector.length}) does not match index's expected size (${4 * field.dimensions}).`,
-        );
-      }
+      const [k, vector] = [count(clause.k), queryVector(field, this.valueOf(clause.vector))];
       const efRuntime = clause.efRuntime === undefined ? undefined : count(clause.efRuntime);
       const scoreName = this.valueOf(clause.scoreName);
       return { k, field: field.alias, vector, efRuntime, scoreName };

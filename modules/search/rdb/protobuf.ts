@@ -26,6 +26,12 @@ export function doubleField(number: number, value: number): string {
   return varint(number * 8 + Wire.fixed64) + bytes.toString('latin1');
 }
 
+export function floatField(number: number, value: number): string {
+  const bytes = Buffer.alloc(4);
+  bytes.writeFloatLE(value);
+  return varint(number * 8 + Wire.fixed32) + bytes.toString('latin1');
+}
+
 /** A parsed message. A field that is missing, or has another type, reads as 0 or empty. */
 export class ProtobufMessage {
   private readonly integers = new Map<number, number>();
@@ -41,8 +47,9 @@ export class ProtobufMessage {
       const tag = this.varint();
       const [number, wire] = [Math.floor(tag / 8), tag % 8];
       if (wire === Wire.varint) this.integers.set(number, this.varint());
-      else if (wire === Wire.fixed32) this.take(4);
-      else if (wire === Wire.fixed64) {
+      else if (wire === Wire.fixed32) {
+        this.doubles.set(number, Buffer.from(this.take(4), 'latin1').readFloatLE());
+      } else if (wire === Wire.fixed64) {
         this.doubles.set(number, Buffer.from(this.take(8), 'latin1').readDoubleLE());
       } else if (wire === Wire.delimited) {
         const texts = this.strings(number);
@@ -70,6 +77,7 @@ export class ProtobufMessage {
     return this.integers.get(number) ?? 0;
   }
 
+  /** Also reads a float. */
   double(number: number): number | undefined {
     return this.doubles.get(number);
   }

@@ -9,8 +9,10 @@ import {
   VECTOR_DEFAULTS,
   type VectorField,
 } from '../index/schema.js';
+import { shortestFloat } from '../syntax/numbers.js';
 import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
-import { bytesField, doubleField, integerField, ProtobufMessage } from './protobuf.js';
+import { type ElementType, REDIS_ELEMENT_TYPES } from '../vector/element-types.js';
+import { bytesField, doubleField, floatField, integerField, ProtobufMessage } from './protobuf.js';
 
 /** The numbers of the fields of each message. */
 const SCHEMA = {
@@ -18,6 +20,7 @@ const SCHEMA = {
   prefixes: 2,
   keyType: 3,
   language: 4,
+  score: 5,
   attributes: 6,
   statistics: 7,
   database: 8,
@@ -26,6 +29,8 @@ const SCHEMA = {
   stopWords: 11,
   minStemSize: 12,
   skipsInitialScan: 13,
+  scoreField: 14,
+  filter: 15,
   /** Numbers from 1000 on are valkey-ts only. A reader of protobuf passes over a field that it does not know. */
   aliases: 1000,
   isUnsorted: 1001,
@@ -41,7 +46,14 @@ const FLAT = { blockSize: 1 };
 
 const KEY_TYPES = ['HASH', 'JSON'] as const;
 const ENGLISH = 1;
-const FLOAT32 = 1;
+const ELEMENT_CODES: Readonly<Record<ElementType, number>> = {
+  FLOAT32: 1,
+  FLOAT16: 2,
+  BFLOAT16: 3,
+  FLOAT64: 1000,
+  INT8: 1001,
+  UINT8: 1002,
+};
 
 export interface SavedIndex {
   readonly schema: Schema;
@@ -55,6 +67,7 @@ export function schemaMessage({ aliases, database, schema }: SavedIndex): string
     schema.prefixes.map((prefix) => bytesField(SCHEMA.prefixes, prefix)),
     integerField(SCHEMA.keyType, KEY_TYPES.indexOf(schema.keyType) + 1),
     integerField(SCHEMA.language, ENGLISH),
+    schema.score === undefined ? '' : floatField(SCHEMA.score, schema.score),
     schema.fields.map((field) => bytesField(SCHEMA.attributes, attributeMessage(field))),
     bytesField(SCHEMA.statistics),
     integerField(SCHEMA.database, database, true),
@@ -63,6 +76,8 @@ export function schemaMessage({ aliases, database, schema }: SavedIndex): string
     schema.stopWords.map((word) => bytesField(SCHEMA.stopWords, word)),
     integerField(SCHEMA.minStemSize, schema.minStemSize),
     integerField(SCHEMA.skipsInitialScan, schema.skipsInitialScan),
+    schema.scoreField === undefined ? '' : bytesField(SCHEMA.scoreField, schema.scoreField),
+    schema.filter === undefined ? '' : bytesField(SCHEMA.filter, schema.filter),
     integerField(SCHEMA.idleSeconds, schema.idleSeconds ?? 0),
     aliases.map((alias) => bytesField(SCHEMA.aliases, alias)),
     integerField(
@@ -109,7 +124,7 @@ function indexMessage(field: Field): string {
         integerField(VECTOR.dimensions, field.dimensions),
         integerField(VECTOR.normalizes, field.metric === 'COSINE'),
         integerField(VECTOR.metric, METRICS.indexOf(field.metric) + 1),
-        integerField(VECTOR.type, FLOAT32),
+        integerField(VECTOR.type, ELEMENT_CODES[field.elementType]),
         integerField(VECTOR.capacity, field.initialCapacity),
         algorithmMessage(field),
       );
@@ -131,6 +146,8 @@ function algorithmMessage(field: VectorField): string {
 export function readSchema(message: ProtobufMessage): SavedIndex {
   const keyType = KEY_TYPES[message.integer(SCHEMA.keyType) - 1];
   if (keyType === undefined) throw new RangeError('an index is on an unknown type of key');
+  if (message.integer(SCHEMA.language) > ENGLISH)
+    throw new RangeError('an index has a language other than English');
   // Versions without text fields do not write their options.
   const hasTextOptions = message.string(SCHEMA.punctuation) !== '';
   const prefixes = message.strings(SCHEMA.prefixes);
@@ -138,6 +155,8 @@ export function readSchema(message: ProtobufMessage): SavedIndex {
     .strings(SCHEMA.attributes)
     .map((text) => readField(new ProtobufMessage(text)));
   const idleSeconds = message.integer(SCHEMA.idleSeconds);
+  const score = shortestFloat(message.double(SCHEMA.score) ?? 1);
+  const [scoreField, filter] = [message.string(SCHEMA.scoreField), message.string(SCHEMA.filter)];
   const schema: Schema = {
     name: message.string(SCHEMA.name),
     keyType,
@@ -145,6 +164,9 @@ export function readSchema(message: ProtobufMessage): SavedIndex {
     skipsInitialScan: message.integer(SCHEMA.skipsInitialScan) !== 0,
     fields: message.integer(SCHEMA.isUnsorted) ? fields : sortedByAlias(fields),
     ...(idleSeconds > 0 && { idleSeconds }),
+    ...(score !== 1 && { score }),
+    ...(scoreField !== '' && { scoreField }),
+    ...(filter !== '' && { filter }),
     ...DEFAULT_TEXT_OPTIONS,
     ...(hasTextOptions && {
       punctuation: message.string(SCHEMA.punctuation),
@@ -189,7 +211,10 @@ function readField(attribute: ProtobufMessage): Field {
   }
   const vector = index?.message(INDEX.vector);
   const metric = vector && METRICS[vector.integer(VECTOR.metric) - 1];
-  if (!metric || vector.integer(VECTOR.type) !== FLOAT32) {
+  const elementType = REDIS_ELEMENT_TYPES.find(
+    (type) => ELEMENT_CODES[type] === vector?.integer(VECTOR.type),
+  );
+  if (!metric || elementType === undefined) {
     throw new RangeError(`the field ${names.alias} is of an unknown type`);
   }
   const hnsw = vector.message(VECTOR.hnsw);
@@ -197,6 +222,7 @@ function readField(attribute: ProtobufMessage): Field {
     ...names,
     type: 'VECTOR',
     algorithm: hnsw === null ? 'FLAT' : 'HNSW',
+    elementType,
     dimensions: vector.integer(VECTOR.dimensions),
     metric,
     initialCapacity: vector.integer(VECTOR.capacity) || VECTOR_DEFAULTS.initialCapacity,

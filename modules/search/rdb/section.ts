@@ -9,15 +9,22 @@ import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { AuxiliaryData, Keyspace, ModuleReader, ModuleWriter } from '../../module.js';
 import type { Registry } from '../index/registry.js';
-import { type Field, schemaWords, textFields, type VectorField } from '../index/schema.js';
+import {
+  type Field,
+  needsSearch13,
+  schemaWords,
+  textFields,
+  type VectorField,
+} from '../index/schema.js';
+import { blobBytes } from '../vector/element-types.js';
 import { bytesField, doubleField, integerField, ProtobufMessage } from './protobuf.js';
 import { attributeMessage, readSchema, type SavedIndex, schemaMessage } from './schema-message.js';
 
 const ENCODING_VERSION = 1;
-/** The oldest versions of valkey-search that can read a section, without and with text fields; the newest that we know. */
 const VERSION_1_0 = 0x10000;
 const VERSION_1_2 = 0x10200;
-const MAX_VERSION = 0x102ff;
+const VERSION_1_3 = 0x10300;
+const MAX_VERSION = 0x103ff;
 
 const SECTION = { type: 1, supplements: 2, schema: 3 };
 const SCHEMA_SECTION = 1;
@@ -68,11 +75,15 @@ function restore(
   for (const alias of aliases) registry.setAlias(alias, index);
 }
 
+/** The oldest version of valkey-search that understands the definitions. Older ones reject the file. */
+function oldestReader(indexes: readonly SavedIndex[]): number {
+  if (indexes.some(({ schema }) => needsSearch13(schema))) return VERSION_1_3;
+  return indexes.some(({ schema }) => textFields(schema).length > 0) ? VERSION_1_2 : VERSION_1_0;
+}
+
 function writeSection(indexes: readonly SavedIndex[], out: ModuleWriter): void {
   if (indexes.length === 0) return;
-  out.unsigned(
-    indexes.some(({ schema }) => textFields(schema).length > 0) ? VERSION_1_2 : VERSION_1_0,
-  );
+  out.unsigned(oldestReader(indexes));
   out.unsigned(indexes.length);
   for (const index of indexes) {
     const supplements = index.schema.fields.flatMap(supplementsOf);
@@ -97,15 +108,10 @@ function supplementsOf(field: Field): string[][] {
 }
 
 /** The header that hnswlib saves for an index without vectors. It describes the layout of that library's memory. */
-function emptyVectorIndex({
-  algorithm,
-  dimensions,
-  efConstruction,
-  initialCapacity,
-  m,
-}: VectorField): string {
+function emptyVectorIndex(field: VectorField): string {
+  const { algorithm, efConstruction, initialCapacity, m } = field;
   const [labelBytes, pointerBytes] = [8, 8];
-  const elementBytes = 4 * dimensions + labelBytes;
+  const elementBytes = blobBytes(field) + labelBytes;
   if (algorithm === 'FLAT') return integerField(1, initialCapacity) + integerField(2, elementBytes);
   const linkBytes = 4 + 8 * m;
   const [noLevel, noEntryPoint] = [-1, 0xffffffff];
@@ -127,7 +133,7 @@ function emptyVectorIndex({
 function readSection(reader: ModuleReader, encodingVersion: number): SavedIndex[] {
   const version = reader.unsigned();
   if (encodingVersion !== ENCODING_VERSION || version > MAX_VERSION) {
-    throw new RangeError('it needs a later version of valkey-search than 1.2');
+    throw new RangeError('it needs a later version of valkey-search than 1.3');
   }
   const indexes: SavedIndex[] = [];
   for (let left = Number(reader.unsigned()); left > 0; left--) {

@@ -21,7 +21,8 @@ import {
 } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
-import { leftOut, readLanguage, refuseOptions } from './left-out.js';
+import { REDIS_ELEMENT_TYPES } from '../vector/element-types.js';
+import { readLanguage, refuseOptions } from './left-out.js';
 
 /** Redis does not split the strings of JSON into tags. A separator must be one byte, so this stands for none. */
 export const NO_SEPARATOR = '\0';
@@ -40,7 +41,7 @@ const PHONETIC_MATCHER = /^dm:(en|fr|pt|es)$/;
 
 export const REDIS_GRAMMAR: CreateGrammar = {
   readIndexOption(words, schema) {
-    refuseOptions(words, ['FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD']);
+    refuseOptions(words, ['LANGUAGE_FIELD', 'PAYLOAD_FIELD']);
     if (words.accept('LANGUAGE')) readLanguage(words);
     else if (words.accept('TEMPORARY')) schema.idleSeconds = readIdleSeconds(words);
     // INDEXALL only speeds up `*` and negations in Redis.
@@ -100,7 +101,7 @@ function readField(
   const type = words.choice(FIELD_TYPES);
   const options = new Map<string, string>();
   const { flags, valued } = OPTIONS[type] ?? { flags: [], valued: [] };
-  const vector = type === 'VECTOR' && readVector(vectorWords(words), limits);
+  const vector = type === 'VECTOR' && readVector(vectorWords(words), limits, REDIS_ELEMENT_TYPES);
   for (;;) {
     const option = [...COMMON_FLAGS, ...flags, ...valued].find((one) => words.acceptOption(one));
     if (option === undefined) break;
@@ -143,8 +144,5 @@ function vectorWords(words: ArgumentReader): ArgumentReader {
   const algorithm = words.next();
   const given = words.take(words.count());
   const kept = given.filter((_, i) => upperAscii(given[i - (i % 2)] as string) !== 'EPSILON');
-  const type = kept.find((_, i) => i % 2 === 1 && upperAscii(kept[i - 1] as string) === 'TYPE');
-  if (type !== undefined && upperAscii(type) !== 'FLOAT32')
-    throw leftOut(`The vector type \`${type}\``);
   return new ArgumentReader([algorithm, String(kept.length), ...kept]);
 }

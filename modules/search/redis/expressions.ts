@@ -219,3 +219,8 @@ const BY_NAME: ReadonlyMap<string, ExpressionFunction> = new Map([
 ]);
 
 export const REDIS_FUNCTIONS = { get: (name: string) => BY_NAME.get(lowerAscii(name)) };
+
+/** With those that only valkey-search has. */
+export const ALL_FUNCTIONS = {
+  get: (name: string) => REDIS_FUNCTIONS.get(name) ?? FUNCTIONS.get(name),
+};

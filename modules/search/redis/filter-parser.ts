@@ -1,11 +1,3 @@
-/**
- * What the query syntax of Redis adds to that of valkey-search: parameters, infixes, patterns, `~optional`, `@a|b:`, comparisons,
- * circles, ranges of vectors, and attributes such as `=>{$weight: 2}`.
- *
- * In DIALECT 1, which is the default, a field or a minus applies to all plain words that follow it, and `|` binds closer
- * than the blank between two operands.
- */
-import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { foldTag } from '../index/fields.js';
 import { isOnMap } from '../index/geo.js';
 import { findField, type TagField, textFields } from '../index/schema.js';
@@ -17,8 +9,10 @@ import {
   type TagPattern,
 } from '../query/filter.js';
 import { type FilterContext, FilterParser, unescaped } from '../query/filter-parser.js';
+import { queryVector } from '../query/vectors.js';
 import { failure, isSyntaxError, lowerAscii, parseCount, trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
+import { blobBytes } from '../vector/element-types.js';
 import { checkSounds, withoutSounds, withSound } from './phonetics.js';
 
 const NAME = /(?:\\.|[^\\ \t-\r:|=!<>])*/sy;
@@ -333,9 +327,9 @@ export class RedisFilterParser extends FilterParser {
     }
     if (field.type === 'VECTOR' && words.length === 3 && lowerAscii(first) === 'vector_range') {
       const [radius, vector] = [this.numberOf(second), this.resolved(third)];
-      if (vector.length === 4 * field.dimensions)
-        return { kind: 'vectors', field: alias, radius, vector: latin1(vector) };
-      throw failure(`The vector has ${vector.length} bytes, and the field ${4 * field.dimensions}`);
+      if (vector.length === blobBytes(field))
+        return { kind: 'vectors', field: alias, radius, vector: queryVector(field, vector) };
+      throw failure(`The vector has ${vector.length} bytes, and the field ${blobBytes(field)}`);
     }
     throw failure(`Invalid range for the ${field.type} field \`${alias}\``);
   }

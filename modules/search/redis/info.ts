@@ -22,7 +22,7 @@ function settingsOf(field: Field): Record<string, ReplyTree> {
   if (field.type !== 'VECTOR') return {};
   return {
     algorithm: field.algorithm,
-    data_type: 'FLOAT32',
+    data_type: field.elementType,
     dim: field.dimensions,
     distance_metric: field.metric,
     ...(field.algorithm === 'HNSW' && {
@@ -88,7 +88,9 @@ export function writeRedisInfo(
       index_definition: mapOf({
         key_type: schema.keyType,
         prefixes: schema.prefixes,
-        default_score: { double: 1 },
+        ...(schema.filter !== undefined && { filter: schema.filter }),
+        default_score: { double: schema.score ?? 1 },
+        ...(schema.scoreField !== undefined && { score_field: schema.scoreField }),
         indexes_all: 'false',
       }),
       attributes: schema.fields.map((field) => attributeOf(field, reply.resp)),

@@ -21,6 +21,15 @@ export function formatExactly(value: number): string {
   return text.replace(/e-(\d)$/, 'e-0$1');
 }
 
+/** The number with the fewest digits that rounds to the same 32-bit float. */
+export function shortestFloat(value: number): number {
+  const float = Math.fround(value);
+  for (let digits = 1; ; digits++) {
+    const short = Number(float.toPrecision(digits));
+    if (Math.fround(short) === float || Number.isNaN(short)) return short;
+  }
+}
+
 /** Enough digits to tell a tie from a near one. */
 const EXACT_DIGITS = 60;
 

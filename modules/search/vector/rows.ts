@@ -191,7 +191,12 @@ export class Rows {
   reportedDistance(row: number): number {
     const piece = this.pieceOf(row);
     piece.preciseSum(this.addressOf(row), this.originIn(piece), 4 * this.dimensions);
-    return Math.fround(distanceOf(this.metric === 'L2', piece.preciseResult[0] as number));
+    const distance = Math.fround(
+      distanceOf(this.metric === 'L2', piece.preciseResult[0] as number),
+    );
+    // After rounding, the length of a normalized vector can be slightly more than 1.
+    const isBounded = this.metric === 'COSINE' && Number.isFinite(distance);
+    return isBounded ? Math.min(Math.max(distance, 0), 2) : distance;
   }
 
   private runKernel(piece: Piece, distances: Float32Array): void {
