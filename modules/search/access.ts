@@ -28,7 +28,7 @@ export function searchCommand(
       run(call, host, state);
     } catch (error) {
       const found = error instanceof Refusal ? REDIS_WORD.exec(error.message) : null;
-      if (found !== null) host.expectsRedis(`sent ${found[1] ?? found[2]}`);
+      if (found !== null) host.expectsRedis(`sent ${found[1]}`);
       throw error;
     }
   });

@@ -129,6 +129,12 @@ const QUERY = text('query');
 const DIRECTION = optional(oneOf('direction', words('ASC', 'DESC')));
 const LIMIT = clause('LIMIT', integer('first'), integer('count'));
 const ROW_COUNT = integer('count', { token: 'COUNT', optional: true });
+const CURSOR = block('cursor', [
+  word('WITHCURSOR'),
+  ROW_COUNT,
+  integer('milliseconds', { token: 'MAXIDLE', optional: true }),
+]);
+const SCORER = text('scorer', { token: 'SCORER' });
 
 /** The options that FT.SEARCH and FT.AGGREGATE share. */
 function queryOptions(mode: Emulated): ArgumentSpec[] {
@@ -140,20 +146,14 @@ function queryOptions(mode: Emulated): ArgumentSpec[] {
     integer('dialect', { token: 'DIALECT' }),
     word('LOCALONLY'),
     ...SHARD_OPTIONS,
-    ...inRedis(
-      mode,
-      LANGUAGE,
-      text('scorer', { token: 'SCORER' }),
-      oneOf('counting', words('WITHCOUNT', 'WITHOUTCOUNT')),
-    ),
+    SCORER,
+    ...inRedis(mode, LANGUAGE, oneOf('counting', words('WITHCOUNT', 'WITHOUTCOUNT'))),
   ];
 }
 
 const UNIT = oneOf('unit', words('M', 'KM', 'FT', 'MI'));
 const CIRCLE = [double('longitude'), double('latitude'), double('radius'), UNIT];
 const REDIS_SEARCH_OPTIONS = [
-  word('WITHSCORES'),
-  clause('INKEYS', COUNT, many(text('key'))),
   clause('INFIELDS', COUNT, FIELDS),
   repeated(clause('FILTER', text('field'), text('min'), text('max'))),
   repeated(clause('GEOFILTER', text('field'), ...CIRCLE)),
@@ -171,36 +171,35 @@ function searchOptions(mode: Emulated): ArgumentSpec[] {
     clause('SORTBY', text('field'), DIRECTION),
     word('WITHSORTKEYS'),
     LIMIT,
-    ...inRedis(mode, ...REDIS_SEARCH_OPTIONS),
+    word('WITHSCORES'),
+    clause('INKEYS', COUNT, many(text('key'))),
+    ...(mode === 'redis' ? REDIS_SEARCH_OPTIONS : [CURSOR]),
     ...queryOptions(mode),
   ].map(optional);
 }
 
-function aggregateOptions(mode: Emulated): ArgumentSpec[] {
+/** LOAD and the stages. */
+function pipelineArgs(mode: Emulated): ArgumentSpec[] {
   const isRedis = mode === 'redis';
-  const loaded = block('list', [COUNT, isRedis ? RENAMED_FIELDS : FIELDS]);
-  const operands = isRedis ? many(text('argument')) : text('argument');
+  const loaded = block('list', [COUNT, RENAMED_FIELDS]);
   const reduction = oneOf('reduction', [
     clause('COUNT', word('0', { name: 'no-arguments' })),
-    block('call', [text('function'), COUNT, operands]),
+    block('call', [text('function'), COUNT, many(text('argument'))]),
   ]);
   const reducers = repeated(clause('REDUCE', reduction, optional(AS_NAME)));
   const sortKeys = many(block('keys', [text(isRedis ? 'field' : 'expression'), DIRECTION]));
   const stage = oneOf('stage', [
     clause('APPLY', text('expression'), AS_NAME),
     text('condition', { token: 'FILTER' }),
-    clause('GROUPBY', COUNT, isRedis ? optional(FIELDS) : FIELDS, optional(reducers)),
+    clause('GROUPBY', COUNT, optional(FIELDS), optional(reducers)),
     clause('SORTBY', COUNT, sortKeys, integer('rows', { token: 'MAX', optional: true })),
     LIMIT,
   ]);
-  const idleTime = integer('milliseconds', { token: 'MAXIDLE', optional: true });
-  return [
-    oneOf('load', [word('*', { name: 'all' }), loaded], { token: 'LOAD' }),
-    many(stage),
-    word('ADDSCORES'),
-    ...inRedis(mode, block('cursor', [word('WITHCURSOR'), ROW_COUNT, idleTime])),
-    ...queryOptions(mode),
-  ].map(optional);
+  return [oneOf('load', [word('*', { name: 'all' }), loaded], { token: 'LOAD' }), many(stage)];
+}
+
+function aggregateOptions(mode: Emulated): ArgumentSpec[] {
+  return [...pipelineArgs(mode), word('ADDSCORES'), CURSOR, ...queryOptions(mode)].map(optional);
 }
 
 export function searchArgs(mode: Emulated): ArgumentSpec[] {

@@ -1,8 +1,7 @@
-/** The cursors of FT.AGGREGATE. Each is a suspended aggregation, with the rows that it has produced but not yet sent. */
+/** The cursors of WITHCURSOR. Each is a suspended aggregation, with the rows that it has produced but not yet sent. */
 
 import Denque from 'denque';
 import type { Keyspace, Steps } from '../module.js';
-import type { AggregatePlan } from './aggregate/parser.js';
 import type { AggregateRow } from './aggregate/stages.js';
 import type { RowValue } from './aggregate/values.js';
 import type { Aggregation } from './aggregation.js';
@@ -10,8 +9,7 @@ import { packItems, ROW_PACKING, unpackItems } from './cluster/split-query.js';
 import type { SearchIndex } from './index/search-index.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import { bytesOfMatches } from './query/matches.js';
-import { MAX_CURSORS } from './redis/aggregate.js';
-import { redisRowsReply } from './redis/replies.js';
+import { type CursorOptions, MAX_CURSORS } from './query/query.js';
 import { Cost, WorkBudget } from './store/work-budget.js';
 import { failure } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
@@ -23,7 +21,7 @@ const TOO_LARGE = failure(
   "OOM the rows of this cursor do not fit in 'maxmemory'. Use LIMIT, or close other cursors",
 );
 
-interface Cursor {
+interface Cursor extends CursorOptions {
   readonly id: number;
   readonly index: SearchIndex;
   readonly aggregation: Aggregation;
@@ -37,13 +35,23 @@ interface Cursor {
   /** What it is counted with while it is idle. */
   bytes: number;
   count: number;
-  readonly maxIdleMs: number;
+
   expiresAtMs: number;
 }
 
 export interface Page {
-  readonly answer: PendingReply;
-  readonly resultCount: number;
+  readonly writeRows: PendingReply;
+  readonly rowCount: number;
+  /** 0 after the last page. */
+  readonly cursorId: number;
+}
+
+export function pageReply({ cursorId, writeRows }: Page): PendingReply {
+  return (reply) => {
+    reply.array(2);
+    writeRows(reply);
+    reply.integer(cursorId);
+  };
 }
 
 function bytesOf(value: RowValue): number {
@@ -60,7 +68,7 @@ function enqueue(cursor: Cursor, row: AggregateRow): number {
   return bytes;
 }
 
-/** Resumes the aggregation until it has produced a page. */
+/** Resumes the aggregation until it has produced a page, or all rows of a snapshot. */
 function* nextRows(cursor: Cursor): Steps<AggregateRow[]> {
   const { aggregation, count, index, packed, rows } = cursor;
   const { results } = aggregation.pipeline;
@@ -73,7 +81,7 @@ function* nextRows(cursor: Cursor): Steps<AggregateRow[]> {
     index.keyspace.heap.reserve(text.length);
     for (const row of yield* unpackItems(ROW_PACKING, [text])) enqueue(cursor, row as AggregateRow);
   }
-  while (cursor.steps !== null && rows.length + results.length < count) {
+  while (cursor.steps !== null && (cursor.isSnapshot || rows.length + results.length < count)) {
     const step = cursor.steps.next();
     if (step.done) cursor.steps = null;
     else yield step.value;
@@ -115,7 +123,7 @@ export class Cursors {
   }
 
   /** Returns a cursor that must be read next. */
-  create(aggregation: Aggregation, options: NonNullable<AggregatePlan['cursor']>): Cursor {
+  create(aggregation: Aggregation, options: CursorOptions): Cursor {
     const { index } = aggregation.scope;
     let id = 0;
     while (id === 0 || this.byId.has(id)) id = this.keyspace.random.int(2 ** 31);
@@ -134,29 +142,28 @@ export class Cursors {
     };
   }
 
-  /** @throws {Refusal} When the index has no such cursor. */
-  get(index: SearchIndex, id: number): Cursor {
+  /** valkey-search finds a cursor by any index of its database, so the caller must check the permissions for its own. */
+  find(index: SearchIndex, id: number): Cursor | undefined {
     this.sweep();
     const cursor = this.byId.get(id);
-    if (cursor?.index !== index) throw failure(`Cursor not found, id: ${id}`);
-    return cursor;
+    const isFound = cursor?.isSnapshot
+      ? cursor.index.database === index.database
+      : cursor?.index === index;
+    return isFound ? cursor : undefined;
   }
 
-  /** As in Redis, a cursor ends with the first reply that is not full. */
-  *read(target: ReplyTarget, cursor: Cursor): Steps<Page> {
+  /** A snapshot ends with its last row. As in Redis, any other cursor ends with the first reply that is not full. */
+  *read(target: ReplyTarget, cursor: Cursor, reply = cursor.aggregation.plan.reply): Steps<Page> {
     this.release(cursor);
     const isRunning = cursor.steps !== null;
     try {
       const rows = yield* cursor.index.whileOpen(nextRows(cursor));
-      const writeRows = yield* redisRowsReply(target, cursor.aggregation.plan, rows);
-      const goesOn = rows.length === cursor.count;
+      const writeRows = yield* reply(target, rows, cursor.aggregation.pipeline.matchCount);
+      const goesOn = cursor.isSnapshot
+        ? cursor.rows.length + cursor.packed.length > 0
+        : rows.length === cursor.count;
       if (goesOn) this.keep(cursor, isRunning);
-      const answer: PendingReply = (reply) => {
-        reply.array(2);
-        writeRows(reply);
-        reply.integer(goesOn ? cursor.id : 0);
-      };
-      return { answer, resultCount: rows.length };
+      return { writeRows, rowCount: rows.length, cursorId: goesOn ? cursor.id : 0 };
     } finally {
       // A failed read also ends the cursor, so that its rows are not skipped in silence.
       if (!this.byId.has(cursor.id)) this.close(cursor);

@@ -1,86 +1,24 @@
-/** The commands that take a query. */
+/** The commands that take a query, or continue one. */
 
 import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Call, ModuleCommandSpec, ReplyWriter, Steps, TimeLimit } from '../module.js';
 import { indexAt, READS, type SearchCommand, searchCommand, wordsFrom } from './access.js';
-import { Aggregation } from './aggregation.js';
-import { type Gather, gatherStatistics, splitSearch } from './cluster/split-query.js';
-import { aggregateArgs, profileArgs, searchArgs } from './command-args.js';
+import type { Gather } from './cluster/split-query.js';
+import { aggregateArgs, CURSOR_ARGS, profileArgs, searchArgs } from './command-args.js';
+import { type Page, pageReply } from './cursors.js';
 import type { IndexUse } from './dialects/dialect.js';
+import { checkAccess } from './index/rights.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
-import type { Query } from './query/query.js';
-import { runSearch, type SearchPlan } from './query/search.js';
+import { type Query, readPageSize } from './query/query.js';
+import { type Asker, aggregateJob, type Outcome, type QueryJob, searchJob } from './query-jobs.js';
 import type { SearchHost, SearchState } from './state.js';
-import { ArgumentReader, failure } from './syntax/arguments.js';
+import { ArgumentReader, failure, MAX_UINT32, unexpected } from './syntax/arguments.js';
+import { SEARCH_1_3 } from './syntax/edition.js';
 import type { PendingReply } from './syntax/replies.js';
-
-interface Outcome {
-  readonly answer: PendingReply;
-  /** The documents that matched, and the hits or rows of the reply. */
-  readonly matchCount: number;
-  readonly resultCount: number;
-}
-
-/** A parsed request. */
-interface QueryJob {
-  readonly query: Query;
-  /** The arguments after the name of the index, which other shards parse for themselves. */
-  readonly words: readonly string[];
-  /** @param gather - Null if this server answers alone. */
-  run(scope: QueryScope, gather: Gather | null): Steps<Outcome>;
-}
-
-/** What a query needs of its request, which ends before the steps do. */
-interface Asker {
-  readonly state: SearchState;
-  readonly target: ReplyTarget;
-}
 
 export function targetOf(call: Call): ReplyTarget {
   return { keyspace: call.keyspace, resp: call.reply.resp };
-}
-
-function searchJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
-  const plan = asker.state.dialect.parseSearch(scope, words);
-  return {
-    query: plan.query,
-    words,
-    run: (where, gather) => searchSteps(asker, where, plan, gather),
-  };
-}
-
-function* searchSteps(
-  { state, target }: Asker,
-  scope: QueryScope,
-  plan: SearchPlan,
-  gather: Gather | null,
-): Steps<Outcome> {
-  const result = yield* gather === null
-    ? runSearch(scope, plan)
-    : gather(splitSearch(plan), yield* gatherStatistics(gather, 'SEARCH_STATISTICS', plan.query));
-  const answer = yield* state.dialect.searchReply(target, plan, result);
-  return { answer, matchCount: result.total, resultCount: result.hits.length };
-}
-
-function aggregateJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
-  const plan = asker.state.dialect.parseAggregate(scope, words);
-  return {
-    query: plan.query,
-    words,
-    run: (where, gather) => aggregateSteps(asker, new Aggregation(where, plan, words, gather)),
-  };
-}
-
-function* aggregateSteps({ state, target }: Asker, aggregation: Aggregation): Steps<Outcome> {
-  const { pipeline, plan } = aggregation;
-  if (plan.cursor !== null) {
-    const page = yield* state.cursors.read(target, state.cursors.create(aggregation, plan.cursor));
-    return { ...page, matchCount: pipeline.matchCount };
-  }
-  yield* aggregation.run();
-  const answer = yield* state.dialect.rowsReply(target, plan, pipeline.results);
-  return { answer, matchCount: pipeline.matchCount, resultCount: pipeline.results.length };
 }
 
 /** With SOMESHARDS, TIMEOUT is the time of the shards. This is that for making a result of their answers. */
@@ -96,7 +34,8 @@ export function scopeOf(
   state: SearchState,
   use: IndexUse = 'query',
 ): QueryScope {
-  return { index: indexAt(call, 1, host, state, use), settings: host.settings };
+  const index = indexAt(call, 1, host, state, use);
+  return { index, settings: host.settings, alwaysRanks: index.edition.alwaysRanks };
 }
 
 /** @param answerOf - Makes the reply of the outcome. */
@@ -130,7 +69,7 @@ function answerQuery(
   );
 }
 
-export function timeLimitOf(query: Query, gather: Gather | null): TimeLimit {
+function timeLimitOf(query: Query, gather: Gather | null): TimeLimit {
   const isPartial = gather !== null && query.allowsSomeShards;
   const timeoutMs = isPartial
     ? query.timeoutMs * (query.scorer === null ? 1 : 2) + MERGE_MS
@@ -214,6 +153,43 @@ const profile = searchCommand(
   },
 );
 
+function* nextPage(reading: Steps<Page>): Steps<PendingReply> {
+  return pageReply(yield* reading);
+}
+
+const cursor = searchCommand(
+  {
+    name: 'FT.CURSOR',
+    ...READS,
+    ...SEARCH_1_3,
+    args: CURSOR_ARGS,
+    summary: 'Fetches more rows from a cursor, or closes it.',
+  },
+  (call, host, state) => {
+    if (call.argc < 4) throw wrongArity('FT.CURSOR');
+    const { cursors } = state;
+    const words = new ArgumentReader(wordsFrom(call, 1));
+    const isRead = words.choice(['READ', 'DEL']) === 'READ';
+    words.next();
+    const [index, id] = [indexAt(call, 2, host, state, 'query'), words.peek(0)];
+    const found = cursors.find(index, words.count());
+    if (found === undefined) throw state.dialect.noSuchCursor(id as string, isRead);
+    checkAccess(host.callerOf(call), found.index.schema);
+    const readCount = () => (found.isSnapshot ? readPageSize(words) : words.count(MAX_UINT32));
+    const count = isRead && words.accept('COUNT') ? readCount() : 0;
+    if (words.remaining > 0) throw unexpected(words.next());
+    if (!isRead) {
+      cursors.close(found);
+      return call.reply.ok();
+    }
+    found.count = count || found.count;
+    const { aggregation } = found;
+    aggregation.gather &&= state.peer?.gatherer(call, aggregation.scope, aggregation.words) ?? null;
+    const steps = nextPage(cursors.read(targetOf(call), found));
+    host.replyInSteps(call, steps, timeLimitOf(aggregation.plan.query, aggregation.gather));
+  },
+);
+
 function explainer(
   spec: Pick<ModuleCommandSpec, 'name' | 'summary'>,
   write: (reply: ReplyWriter, lines: string[]) => void,
@@ -230,6 +206,7 @@ function explainer(
 export const QUERY_COMMANDS: readonly SearchCommand[] = [
   search,
   aggregate,
+  cursor,
   profile,
   explainer({ name: 'FT.EXPLAIN', summary: 'Shows how a query is parsed.' }, (reply, lines) =>
     reply.latin1(`${lines.join('\n')}\n`),

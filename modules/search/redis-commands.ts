@@ -5,8 +5,7 @@ import { wrongArity } from '../../protocol/refusals/common.js';
 import { type Steps, text } from '../module.js';
 import { indexAt, READS, type SearchCommand, searchCommand, wordAt, wordsFrom } from './access.js';
 import { splitTagValues } from './cluster/split-query.js';
-import { ALTER_ARGS, CURSOR_ARGS, INDEX } from './command-args.js';
-import type { Page } from './cursors.js';
+import { ALTER_ARGS, INDEX } from './command-args.js';
 import { WIDEST_LIMITS } from './index/create.js';
 import { checkPaths } from './index/document-readers.js';
 import { checkEdition } from './index/older-editions.js';
@@ -14,10 +13,10 @@ import { needsSearch13, schemaWords } from './index/schema.js';
 import { define } from './index-commands.js';
 import { listReply } from './query/list-reply.js';
 import { tagValues } from './query/tag-values.js';
-import { scopeOf, TIMED_OUT, targetOf, timeLimitOf } from './query-commands.js';
+import { scopeOf, TIMED_OUT, targetOf } from './query-commands.js';
 import { parseAlter } from './redis/create.js';
 import { leftOut } from './redis/left-out.js';
-import { ArgumentReader, failure, MAX_UINT32, unexpected } from './syntax/arguments.js';
+import { failure } from './syntax/arguments.js';
 import type { PendingReply } from './syntax/replies.js';
 
 /** Replicas and the AOF get the index anew, in commands that valkey-search has too. */
@@ -84,38 +83,6 @@ const tagVals = searchCommand(
   },
 );
 
-function* answerOf(reading: Steps<Page>): Steps<PendingReply> {
-  return (yield* reading).answer;
-}
-
-const cursor = searchCommand(
-  {
-    name: 'FT.CURSOR',
-    ...READS,
-    args: CURSOR_ARGS,
-    summary: 'Fetches more rows from an aggregation cursor, or closes it.',
-  },
-  (call, host, state) => {
-    if (call.argc < 4) throw wrongArity('FT.CURSOR');
-    const { cursors } = state;
-    const words = new ArgumentReader(wordsFrom(call, 1));
-    const isRead = words.choice(['READ', 'DEL']) === 'READ';
-    words.next();
-    const found = cursors.get(indexAt(call, 2, host, state, 'query'), words.count());
-    const count = isRead && words.accept('COUNT') ? words.count(MAX_UINT32) : 0;
-    if (words.remaining > 0) throw unexpected(words.next());
-    if (!isRead) {
-      cursors.close(found);
-      return call.reply.ok();
-    }
-    found.count = count || found.count;
-    const { aggregation } = found;
-    aggregation.gather &&= state.peer?.gatherer(call, aggregation.scope, aggregation.words) ?? null;
-    const steps = answerOf(cursors.read(targetOf(call), found));
-    host.replyInSteps(call, steps, timeLimitOf(aggregation.plan.query, aggregation.gather));
-  },
-);
-
 const LEFT_OUT =
   'HYBRID SUGADD SUGDEL SUGGET SUGLEN SPELLCHECK DICTADD DICTDEL DICTDUMP SYNUPDATE SYNDUMP CONFIG ADD DEL DROP GET MGET'.split(
     ' ',
@@ -124,7 +91,6 @@ const LEFT_OUT =
 export const REDIS_COMMANDS: readonly SearchCommand[] = [
   alter,
   tagVals,
-  cursor,
   ...LEFT_OUT.map((name) =>
     searchCommand(
       { name: `FT.${name}`, ...READS, summary: 'Unsupported: returns an error.' },

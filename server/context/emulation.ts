@@ -90,6 +90,8 @@ const INFO_FIELDS: Readonly<Record<string, Versioned>> = {
 const VALKEY_IDENTITY = { since: '8.0.0' };
 /** In this version, Lua became a module, and script errors stopped naming the script. */
 const LUA_MODULE = { since: '9.1.0' };
+/** The version whose bundle has Search 1.3. The module declares 1.2, whose order of results it has by default. */
+const SEARCH_1_3 = { since: '9.2.0' };
 
 export class Emulation {
   readonly name: Emulated;
@@ -133,6 +135,7 @@ export class Emulation {
       if (module !== null && hasModules) listed.set(name, { ...module, version: moduleVersion });
     }
     if (!this.has(LUA_MODULE)) listed.set('lua', null);
+    if (this.has(SEARCH_1_3)) listed.set('search', { name: 'search', version: 0x10300 });
     return {
       ...newest,
       ...(this.name === 'redis' ? { redisVersion: version } : { valkeyVersion: version }),
@@ -149,6 +152,11 @@ export class Emulation {
     if (this.release === null) return true;
     const first = firstVersion(feature, this.name);
     return first !== null && versionNumber(first) <= versionNumber(this.release);
+  }
+
+  /** Whether the pinned version is older than a module's command. Its `since` is a version of the module, and does not count. */
+  predatesModuleCommand(spec: Versioned): boolean {
+    return spec.actualSince !== undefined && !this.has(spec);
   }
 
   /**

@@ -22,7 +22,13 @@ import type { Config, ModuleParameterName } from '../config/config.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
 import { builtInModule } from './code.js';
-import { checkFormat, checkModule, commandOf, parameterOf } from './declaration.js';
+import {
+  type AnyCommand,
+  checkFormat,
+  checkModule,
+  commandOf,
+  parameterOf,
+} from './declaration.js';
 import { type FaultListener, Guard } from './guard.js';
 import { GuardedHost } from './guarded-host.js';
 import { Host, type HostParts } from './host.js';
@@ -257,9 +263,11 @@ export class Modules implements ModuleTraffic {
     const state = guard?.state(own) ?? own;
     if (state.aux !== undefined) formats.auxiliaries.add(state.aux);
     for (const category of categoriesOf(module)) this.parts.commands.addCategory(category);
+    const isOffered = ({ only = host.emulate, spec }: AnyCommand) =>
+      only === host.emulate && !context.emulation.predatesModuleCommand(spec);
     const declared = (areOffered: boolean) =>
       module.commands
-        .filter(({ only = host.emulate }) => (only === host.emulate) === areOffered)
+        .filter((one) => isOffered(one) === areOffered)
         .map((one) => context.emulation.categorized(one))
         .map((one) =>
           commandOf(module, one, host.emulate, (command, call) => host.run(command, call, own)),

@@ -121,9 +121,14 @@ export class DialectCommands {
 
   /** A request names no command, or has too few or many words. Returns a better error than the usual one, or null. */
   unknown(request: Request): Refusal | null {
-    if (this.redis !== null) return leftOutError(request, this.context.emulation);
     const { commands, context } = this;
     const other = commands.resolveReplicationOnly(request);
+    const spec = other?.command.spec;
+    if (spec?.module !== undefined && context.emulation.predatesModuleCommand(spec)) {
+      context.emulation.reportMissing(spec.name, spec);
+      return null;
+    }
+    if (this.redis !== null) return leftOutError(request, context.emulation);
     const own = other && commands.originals.get(other.fullName.toLowerCase());
     if (other?.arityFits(request.argc) && !own?.arityFits(request.argc)) {
       context.emulation.expectsRedis(`sent ${other.fullName.toUpperCase()} as Redis has it`);

@@ -1,11 +1,12 @@
 /** Parses FT.AGGREGATE into the columns to load and the stages to run. */
 
 import type { HeapGuard } from '../../../datatypes/heap.js';
+import type { Random } from '../../../datatypes/random.js';
 import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
 import type { ValueForm } from '../index/document-readers.js';
-import { type Field, fieldNamed, type Schema } from '../index/schema.js';
+import { type Field, fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { QueryScope } from '../query/matches.js';
-import { type Query, QueryOptions } from '../query/query.js';
+import { type CursorOptions, type Query, QueryOptions } from '../query/query.js';
 import { readLimit } from '../query/search.js';
 import { Cost } from '../store/work-budget.js';
 import {
@@ -14,11 +15,14 @@ import {
   failure,
   MAX_UINT32,
   optionValue,
+  unexpected,
   upperAscii,
 } from '../syntax/arguments.js';
+import type { Edition } from '../syntax/edition.js';
 import { compile, type Expression, type ExpressionContext } from './expression.js';
 import { FUNCTIONS, OPERATORS, type OperatorTable } from './functions.js';
 import { REDUCERS } from './reducers.js';
+import { NEWER_REDUCERS } from './selecting-reducers.js';
 import type { AggregateStage, Reduction, SortKey } from './stages.js';
 import { isTrue } from './values.js';
 
@@ -28,10 +32,16 @@ interface StoredValue {
   readonly identifier: string;
 }
 
+/** A distance of the query, or a score of FT.HYBRID. */
+interface YieldedValue {
+  readonly type: 'YIELDED';
+  readonly name: string;
+}
+
 export interface RowColumn {
   readonly name: string;
   /** Where its values come from; null if a stage makes them. */
-  readonly source: Field | StoredValue | 'key' | 'distance' | 'score' | 'words' | null;
+  readonly source: Field | StoredValue | YieldedValue | 'key' | 'score' | 'words' | null;
   /** Whether replies have it. */
   readonly isShown: boolean;
   /** Whether they also have it where it is nil. */
@@ -49,14 +59,24 @@ export interface AggregatePlan {
   readonly valueForm: ValueForm;
   /** A distance is a 32-bit float, so further digits would be noise. */
   readonly distanceDigits: number;
-  /** WITHCURSOR: the rows of one reply, and how long the others are kept. */
-  readonly cursor: { readonly count: number; readonly maxIdleMs: number } | null;
+  readonly cursor: CursorOptions | null;
+  /** Whether the request asks for scores. */
+  readonly hasScores: boolean;
 }
 
+export const SCORE_NAME = '__score';
 export const KEY_NAME = '__key';
 /** Without MAX, SORTBY keeps so many rows, as in valkey-search. */
 export const DEFAULT_SORT_MAX = 10;
 const MAX_STAGES = 1000;
+const MAX_COLUMNS = 10_000;
+
+export const bare = (name: string) => name.replace(/^@/, '');
+
+/** Whether the values of a column are those of a field of the documents. */
+export function isField(source: RowColumn['source']): source is Field | StoredValue {
+  return typeof source === 'object' && source !== null && source.type !== 'YIELDED';
+}
 
 /** @param given - The words after the name of the index. */
 export function parseAggregate(scope: QueryScope, given: readonly string[]): AggregatePlan {
@@ -70,21 +90,26 @@ export class AggregateParser implements ExpressionContext {
   readonly parameters: ReadonlyMap<string, string>;
   readonly maxBytes: number;
   readonly heap: HeapGuard;
+  readonly random: Random;
+  private readonly edition: Edition;
   protected readonly schema: Schema;
   protected readonly words: ArgumentReader;
   private readonly text: string;
   protected readonly options: QueryOptions;
-  /** The name of the KNN distance in the query string, which may be a parameter. */
-  private readonly writtenScoreName: string | undefined;
-
+  /** The names of the distances in the query string, which may be parameters. */
+  private readonly distanceNames: readonly string[];
   protected readonly columns = new TextMap<
     string,
     { position: number; source: RowColumn['source'] }
   >();
   /** The columns that LOAD names, or a stage makes. */
   protected readonly named = new TextSet<string>();
-  private readonly loaded: string[] = [];
+  /** The names in LOAD without AS, and those after it. */
+  private readonly loaded = new TextSet<string>();
+  private readonly aliases = new TextSet<string>();
   protected loadsAll = false;
+  protected hasScores = false;
+  private cursor: CursorOptions | null = null;
   /** The cost for each row of the stage that is being read. */
   protected cost = 0;
 
@@ -98,14 +123,17 @@ export class AggregateParser implements ExpressionContext {
     this.text = this.words.next();
     this.options = options;
     this.parameters = this.options.parameters;
-    this.writtenScoreName = this.options.scoreNameIn(this.text);
+    this.distanceNames = this.options.distanceNamesIn(this.text);
+    this.random = index.keyspace.random;
+    this.edition = index.edition;
     this.maxBytes = settings['query-string-bytes'];
     this.heap = index.keyspace.heap;
   }
 
-  protected get scoreName(): string | undefined {
-    const name = this.writtenScoreName;
-    return name?.startsWith('$') ? this.parameters.get(name.slice(1)) : name;
+  protected isYielded(name: string): boolean {
+    return this.distanceNames.some(
+      (one) => name === (one.startsWith('$') ? this.parameters.get(one.slice(1)) : one),
+    );
   }
 
   /** Reads all that follows the query string. */
@@ -125,8 +153,13 @@ export class AggregateParser implements ExpressionContext {
   }
 
   protected readOption(): void {
-    // ADDSCORES adds nothing, as valkey-search does not rank.
-    if (!this.words.accept('ADDSCORES')) this.options.read(this.words);
+    const { edition, options, words } = this;
+    if (edition.accept(words, 'WITHCURSOR')) this.cursor = options.readCursor(words);
+    else if (!words.accept('ADDSCORES')) options.read(words);
+    else if (edition.addsScores()) {
+      this.hasScores = true;
+      this.load(SCORE_NAME, 'score');
+    }
   }
 
   parse(): AggregatePlan {
@@ -140,36 +173,45 @@ export class AggregateParser implements ExpressionContext {
       throw error;
     }
     const query = options.parse(this.text);
-    for (const name of new TextSet(loaded)) {
-      const source = this.sourceOf(name);
-      if (typeof source === 'object' && source.type === 'VECTOR') {
-        throw failure(`Loading of vector fields is not supported (field \`${name}\`)`);
-      }
-      this.columns.set(name, { position: this.define(name), source });
-    }
-    const { distanceName } = query;
-    if (distanceName !== undefined && !this.columns.has(distanceName))
-      this.add(distanceName, 'distance');
-    const { loadsAll } = this;
+    for (const name of loaded) this.load(name, this.loadedSource(name));
+    for (const name of query.distanceNames)
+      if (!this.columns.has(name)) this.add(name, { type: 'YIELDED', name });
+    const { cursor, hasScores, loadsAll } = this;
     const columns = [...this.columns].map(([name, { source }]) => {
       // With `LOAD *`, the fields are in the reply as they are stored.
-      const isStored = loadsAll && typeof source === 'object' && !named.has(name);
+      const isStored = loadsAll && isField(source) && !named.has(name);
       return { name, source, isShown: !isStored };
     });
     return {
-      query,
+      query: hasScores ? { ...query, scorer: options.scorerFor(query) } : query,
       loadsAll,
       columns,
       stages,
       valueForm: 'value',
       distanceDigits: 11,
-      cursor: null,
+      cursor,
+      hasScores,
     };
   }
 
   protected sourceOf(name: string): NonNullable<RowColumn['source']> {
-    if (name === this.scoreName) return 'distance';
+    if (this.isYielded(name)) return { type: 'YIELDED', name };
+    if (name === SCORE_NAME && this.hasScores) return 'score';
     return name === KEY_NAME ? 'key' : fieldNamed(this.schema, name);
+  }
+
+  /** LOAD can also name a field by its JSON path. */
+  private loadedSource(name: string): RowColumn['source'] {
+    const field = this.schema.fields.find(
+      ({ alias, identifier }) => identifier === name && alias !== name,
+    );
+    const isPath =
+      field !== undefined && name.startsWith('$') && this.edition.offers('LOAD of a path');
+    const source = isPath ? field : this.sourceOf(name);
+    if (isField(source) && source.type === 'VECTOR') {
+      throw failure(`Loading of vector fields is not supported (field \`${name}\`)`);
+    }
+    return source;
   }
 
   /** A field of the schema is loaded when a stage uses it. */
@@ -177,7 +219,8 @@ export class AggregateParser implements ExpressionContext {
     const known = this.columns.get(name);
     if (known !== undefined) return known.position;
     const source = this.sourceOf(name);
-    if (typeof source === 'object' && (source.type === 'TEXT' || source.type === 'VECTOR')) {
+    const type = isField(source) && source.type;
+    if (type === 'VECTOR' || (type === 'TEXT' && !this.edition.offers('A stage on a TEXT field'))) {
       throw failure(`Invalid data type for @${name}`);
     }
     return this.add(name, source);
@@ -195,15 +238,34 @@ export class AggregateParser implements ExpressionContext {
     return this.columns.get(name)?.position ?? this.add(name, null);
   }
 
+  protected load(name: string, source: RowColumn['source']): void {
+    if (this.columns.size >= MAX_COLUMNS)
+      throw failure(`A row can have at most ${MAX_COLUMNS} fields`);
+    this.columns.set(name, { position: this.define(name), source });
+  }
+
   protected readLoad(): void {
-    const { words } = this;
-    if (words.accept('*')) this.loadsAll = true;
+    if (this.words.accept('*')) this.loadsAll = true;
+    else
+      for (const words = this.words.counted(); words.remaining > 0; )
+        this.readLoaded(bare(words.next()), words);
+  }
+
+  /** @param words - Those after the name. */
+  protected readLoaded(name: string, words: ArgumentReader): void {
+    if (name === '') throw failure('Empty argument in LOAD clause not allowed');
+    const isRenamed =
+      words.keyword === 'AS' && findField(this.schema, words.peek(0) as string) === undefined;
+    const alias = isRenamed && this.edition.offers('LOAD with AS') ? words.take(2)[1] : undefined;
+    const isTaken =
+      alias === undefined
+        ? this.aliases.has(name)
+        : this.columns.has(alias) || this.loaded.has(alias);
+    if (isTaken) throw failure(`LOAD has two fields with the name \`${alias ?? name}\``);
+    if (alias === undefined) this.loaded.add(name);
     else {
-      for (const word of words.take(words.count(MAX_UINT32))) {
-        const name = word.replace(/^@/, '');
-        if (name === '') throw failure('Empty argument in LOAD clause not allowed');
-        this.loaded.push(name);
-      }
+      this.aliases.add(alias);
+      this.load(alias, this.loadedSource(name));
     }
   }
 
@@ -252,7 +314,8 @@ export class AggregateParser implements ExpressionContext {
   protected readGroup(): AggregateStage {
     const { words } = this;
     const count = words.count(MAX_UINT32);
-    if (count === 0) throw failure('Groupby requires arguments');
+    if (count === 0 && !this.edition.offers('GROUPBY 0'))
+      throw failure('Groupby requires arguments');
     const columns = words.take(count).map((word) => {
       if (!word.startsWith('@')) throw failure("Group field reference must start with '@'");
       const column = this.columnOf(word.slice(1));
@@ -270,17 +333,33 @@ export class AggregateParser implements ExpressionContext {
     const word = words.next();
     const name = upperAscii(word);
     const reducer = REDUCERS.get(name);
-    if (reducer === undefined) throw failure(`reducer function \`${word}\` not found`);
+    const isKnown =
+      reducer !== undefined || (NEWER_REDUCERS.has(name) && this.edition.offers(name));
+    if (!isKnown) throw failure(`reducer function \`${word}\` not found`);
     const count = words.count(MAX_UINT32);
-    if (count !== reducer.argumentCount) {
+    if (reducer === undefined ? count === 0 : count !== reducer.argumentCount) {
       throw failure(`incorrect number of arguments (${count}) to reducer ${name}`);
     }
-    const [text] = words.take(count);
-    // GLIDE's guides name a field without its `@` here.
-    const read = (one: string) => this.expression(/^[a-z_]\w*$/i.test(one) ? `@${one}` : one);
-    const argument =
-      text === undefined ? text : explained('', () => read(text), ';  in GROUPBY stage');
-    const column = this.define(words.accept('AS') ? words.next() : `${name}(${text ?? ''})`);
-    return { reducer, argument, column };
+    const given = words.take(count);
+    const reduction = explained('', () => this.reduction(name, given), ';  in GROUPBY stage');
+    return {
+      ...reduction,
+      column: this.define(words.accept('AS') ? words.next() : `${name}(${given.join()})`),
+    };
+  }
+
+  protected reduction(name: string, given: readonly string[]): Omit<Reduction, 'column'> {
+    const words = new ArgumentReader(given);
+    const argument = name === 'COUNT' ? undefined : this.operand(words.next());
+    const start = REDUCERS.get(name)?.start ?? NEWER_REDUCERS.get(name)?.(words, this);
+    if (start === undefined)
+      throw failure(`ERR The reducer \`${name}\` is not supported by valkey-ts`);
+    if (words.remaining > 0) throw unexpected(words.next());
+    return { reducer: { start }, argument };
+  }
+
+  /** GLIDE's guides name a field without its `@` here. */
+  operand(text: string): Expression {
+    return this.expression(/^[a-z_]\w*$/i.test(text) ? `@${text}` : text);
   }
 }

@@ -1,25 +1,25 @@
 /** Loads the rows of FT.AGGREGATE on this server, and writes those that its stages leave. */
 
-import { TextMap } from '../../../protocol/bytes/text-map.js';
-import type { Keyspace, ReplyWriter } from '../../module.js';
+import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
+import type { ReplyWriter } from '../../module.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { numberReader, textReader } from '../query/field-values.js';
-import { listReply } from '../query/list-reply.js';
+import { listReply, type ReplyTarget } from '../query/list-reply.js';
 import { type Matches, type QueryScope, withMatches } from '../query/matches.js';
 import { Cost, type CpuSteps } from '../store/work-budget.js';
 import { formatNumber, parseNumber } from '../syntax/numbers.js';
 import { type PendingReply, writeName } from '../syntax/replies.js';
-import type { AggregatePlan, RowColumn } from './parser.js';
+import { type AggregatePlan, isField, KEY_NAME, type RowColumn } from './parser.js';
 import type { Pipeline } from './pipeline.js';
 import type { AggregateRow } from './stages.js';
-import { asNumber, asText, type RowValue } from './values.js';
+import { asNumber, asRoundedText, asText, type RowValue } from './values.js';
 
 /** The most that `matched_terms` gives. */
 const MAX_MATCHED_WORDS = 100;
 
 type Reader = (document: number, distance: number | undefined) => RowValue;
 
-function readerOf(
+export function readerOf(
   index: SearchIndex,
   { shownForm, source }: RowColumn,
   { distanceDigits, valueForm }: AggregatePlan,
@@ -27,13 +27,17 @@ function readerOf(
 ): Reader {
   if (source === null) return () => undefined;
   if (source === 'key') return (document) => index.documents.keyOf(document);
-  if (source === 'score') return (document) => matches.scoreOf(document);
-  if (source === 'distance') {
-    return (_, distance) => distance && parseNumber(formatNumber(distance, distanceDigits));
-  }
+  if (source === 'score') return (document) => matches.scoreOf(document) ?? 0;
   if (source === 'words') {
     // As text, in which it can travel between shards.
     return (document) => JSON.stringify(matches.matchedWords(document, MAX_MATCHED_WORDS));
+  }
+  if (source.type === 'YIELDED') {
+    const read = matches.distanceReader(source.name);
+    return (document, found) => {
+      const distance = read?.(document, found);
+      return distance && parseNumber(formatNumber(distance, distanceDigits));
+    };
   }
   if (shownForm !== undefined) {
     const jsonOf = textReader(index, source, shownForm, matches.budget);
@@ -92,12 +96,14 @@ function* streamRows(
   }
 }
 
+type RowWriter = (reply: ReplyWriter, row: AggregateRow) => void;
+
 export function* rowsReply(
-  keyspace: Keyspace,
-  { columns }: AggregatePlan,
+  { keyspace, resp }: ReplyTarget,
   rows: readonly AggregateRow[],
+  write: RowWriter,
 ): CpuSteps<PendingReply> {
-  const writeRows = yield* listReply(keyspace, rows, (reply, row) => writeRow(reply, columns, row));
+  const writeRows = yield* listReply(keyspace, rows, write, resp);
   return (reply) => {
     reply.array(1 + rows.length);
     reply.integer(rows.length);
@@ -121,11 +127,25 @@ export function shownValues(
   return pairs;
 }
 
-function writeRow(reply: ReplyWriter, columns: readonly RowColumn[], row: AggregateRow): void {
-  const pairs = shownValues(columns, row);
-  reply.array(2 * pairs.size);
-  for (const [name, value] of pairs) {
-    writeName(reply, name);
-    reply.latin1(asText(value));
-  }
+export function writeValue(reply: ReplyWriter, value: RowValue, textOf = asText): void {
+  if (value === undefined) return reply.nil();
+  if (typeof value !== 'object') return reply.latin1(textOf(value));
+  reply.array(value.length);
+  for (const one of value) writeValue(reply, one, textOf);
+}
+
+/** Rows with scores are written as Search 1.3 documents them: with the key first, and computed numbers rounded. */
+export function rowWriter({ columns, hasScores }: AggregatePlan): RowWriter {
+  const rounded = new TextSet(
+    columns.flatMap(({ name, source }) => (hasScores && !isField(source) ? name : [])),
+  );
+  return (reply, row) => {
+    let pairs = shownValues(columns, row);
+    if (hasScores && pairs.has(KEY_NAME)) pairs = new TextMap([[KEY_NAME, ''], ...pairs]);
+    reply.array(2 * pairs.size);
+    for (const [name, value] of pairs) {
+      writeName(reply, name);
+      writeValue(reply, value, rounded.has(name) ? asRoundedText : asText);
+    }
+  };
 }

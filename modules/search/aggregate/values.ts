@@ -1,7 +1,7 @@
 /** The values of FT.AGGREGATE, and how they convert and compare. */
-import { formatExactly, parseNumber } from '../syntax/numbers.js';
+import { formatExactly, formatNumber, parseNumber } from '../syntax/numbers.js';
 
-/** Undefined is nil. Conditions are 1 and 0. Only Redis' reducers and functions make lists. */
+/** Undefined is nil. Conditions are 1 and 0. Some reducers and functions make lists. */
 export type RowValue = number | string | undefined | readonly RowValue[];
 
 export function asNumber(value: RowValue): number | undefined {
@@ -14,6 +14,13 @@ export function asText(value: RowValue): string {
   if (typeof value !== 'string' && typeof value !== 'number')
     return value?.map(asText).join() ?? '';
   return typeof value === 'string' ? value : formatExactly(value);
+}
+
+/** A whole number has all of its digits, and any other 12. */
+export function asRoundedText(value: RowValue): string {
+  if (typeof value !== 'number') return asText(value);
+  const isWhole = Number.isInteger(value) && Math.abs(value) < 2 ** 63;
+  return isWhole ? `${BigInt(value)}` : formatNumber(value, 12);
 }
 
 /** Only what is a number other than 0. */

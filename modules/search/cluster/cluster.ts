@@ -95,6 +95,7 @@ export class SearchCluster implements ModulePeer {
           share,
           fetchedSlots: slots,
           emulate: host.emulate,
+          alwaysRanks: scope.alwaysRanks,
           ...ALL_ACCEPTED,
           ...(statistics && { statistics }),
         };

@@ -5,7 +5,7 @@ import type { SlotRange } from '../../../datatypes/store/slots/slots.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Emulated } from '../../module.js';
 import type { PeerOutcome } from '../../peers.js';
-import type { CorpusStatistics } from '../query/ranking.js';
+import type { CorpusStatistics } from '../query/statistics.js';
 import { failure } from '../syntax/arguments.js';
 import type { CatalogEntry } from './catalog.js';
 import type { Share } from './shares.js';
@@ -19,6 +19,7 @@ export type IndexMessage = { readonly index: CatalogEntry } & (
       /** The dialect of `words`. Nodes of earlier releases send none. */
       readonly emulate?: Emulated;
       readonly statistics?: CorpusStatistics;
+      readonly alwaysRanks?: boolean | undefined;
       /** Whether the command is FT.PROFILE, which the caller's rights are checked for. */
       readonly isProfiled: boolean;
       /** The request's words after the name of the index. */

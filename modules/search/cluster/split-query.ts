@@ -9,10 +9,10 @@ import { Pipeline } from '../aggregate/pipeline.js';
 import { loadRows } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import type { RowValue } from '../aggregate/values.js';
+import { QueryEvaluator } from '../query/evaluation.js';
 import { positiveTerms } from '../query/filter.js';
-import { corpusStatistics, type QueryScope } from '../query/matches.js';
+import type { QueryScope } from '../query/matches.js';
 import type { Query } from '../query/query.js';
-import { type CorpusStatistics, sumOfStatistics } from '../query/ranking.js';
 import {
   hitOrder,
   runSearch,
@@ -20,6 +20,7 @@ import {
   type SearchPlan,
   type SearchResult,
 } from '../query/search.js';
+import { type CorpusStatistics, corpusStatistics, sumOfStatistics } from '../query/statistics.js';
 import { tagValues } from '../query/tag-values.js';
 import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
@@ -74,12 +75,13 @@ function unpackValue(packed: PackedValue): RowValue {
 
 const unpackNumber = (packed: PackedValue) => unpackValue(packed) as number | undefined;
 
-/** A shard sends its hits up to the end of LIMIT. For SORTBY after KNN it sends all: the nearest are not yet known. */
+/** A shard sends its hits up to the end of LIMIT. If neighbors are reordered, it sends all: the nearest are not yet known. */
 export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResult> {
   const { count, first, query, sortBy } = plan;
   const { knn } = query;
   const end = count === 0 ? 0 : first + count;
-  const sent = knn !== null && sortBy !== null && count > 0 ? knn.k : end;
+  const isReordered = sortBy !== null || query.scorer?.hasValkeyOrder;
+  const sent = knn !== null && isReordered && count > 0 ? knn.k : end;
   return {
     kind: 'SEARCH',
     query,
@@ -210,7 +212,7 @@ export function* gatherRows(
   const needsAllRows =
     query.knn !== null || stages.some(({ kind }) => kind === 'sort' || kind === 'group');
   // With SOMESHARDS, each fetch would wait for the same silent shard.
-  if (cursor === null || needsAllRows || query.allowsSomeShards)
+  if (cursor === null || cursor.isSnapshot || needsAllRows || query.allowsSomeShards)
     return void (yield* gather(split, statistics));
   const wanted = Math.max(cursor.count, MIN_FETCHED_ROWS);
   for (let first = 0, width = 1; first < SLOT_COUNT && !into.isSatisfied; yield) {
@@ -247,10 +249,11 @@ export function splitStatistics(
     ...AS_THEY_ARE,
     kind,
     query,
-    *run(scope) {
+    *run({ accepts, index, settings }) {
+      const evaluator = new QueryEvaluator(index, settings['max-term-expansions']);
       return {
         total: 1,
-        items: [yield* scope.index.whileOpen(corpusStatistics(scope, query.filter))],
+        items: [yield* index.whileOpen(corpusStatistics(evaluator, query, accepts, true))],
       };
     },
     *merge(parts) {

@@ -6,7 +6,7 @@
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { Database, Emulated, ReplyWriter } from '../../module.js';
 import { type AggregatePlan, parseAggregate } from '../aggregate/parser.js';
-import { rowsReply } from '../aggregate/rows.js';
+import { rowsReply, rowWriter } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import { type CreateGrammar, VALKEY_GRAMMAR } from '../index/create.js';
 import { type IndexCounts, infoForNodeRedis4, infoOf } from '../index/info.js';
@@ -54,6 +54,7 @@ export interface Dialect {
   /** @param use - What the index was wanted for. Libraries match these texts. */
   noSuchIndex(name: string, database: Database, use: IndexUse): Refusal;
   indexExists(name: string, database: Database): Refusal;
+  noSuchCursor(id: string, isRead: boolean): Refusal;
 }
 
 export type IndexUse = 'definition' | 'query' | 'explanation';
@@ -66,7 +67,7 @@ const VALKEY: Dialect = {
   parseSearch,
   parseAggregate,
   searchReply: ({ keyspace }, plan, result) => searchReply(keyspace, plan, result),
-  rowsReply: ({ keyspace }, plan, rows) => rowsReply(keyspace, plan, rows),
+  rowsReply: (target, plan, rows) => rowsReply(target, rows, rowWriter(plan)),
   profileReply: (results, figures) => (reply) => {
     reply.array(2);
     results(reply);
@@ -86,6 +87,8 @@ const VALKEY: Dialect = {
       ? failure(`ERR Index not found in database ${database.id}: '${name}'`)
       : noSuchIndex(name, database),
   indexExists,
+  noSuchCursor: (id, isRead) =>
+    failure(isRead ? `Cursor not found, id: ${id}` : 'Cursor does not exist'),
 };
 
 const REDIS: Dialect = {
@@ -102,10 +105,11 @@ const REDIS: Dialect = {
   noSuchIndex: (name, _database, use) =>
     failure(use === 'definition' ? 'Unknown index name' : `${name}: no such index`),
   indexExists: () => failure('Index already exists'),
+  noSuchCursor: (id) => failure(`Cursor not found, id: ${id}`),
 };
 
 export const DIALECTS: Readonly<Record<Emulated, Dialect>> = { valkey: VALKEY, redis: REDIS };
 
 /** Finds, in an error of the default mode, a word of the request that only Redis has. */
 export const REDIS_WORD =
-  /`(GEO|WEIGHT|NOINDEX|PHONETIC|WITHSCORES|SCORER|HIGHLIGHT|WITHCURSOR|INKEYS|INFIELDS|TOLIST|QUANTILE|FIRST_VALUE)`|\[(VECTOR_RANGE) /;
+  /`(GEO|WEIGHT|NOINDEX|PHONETIC|HIGHLIGHT|INFIELDS|TFIDF|BM25|DISMAX|FLOAT64|U?INT8)`/;

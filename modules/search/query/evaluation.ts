@@ -24,8 +24,8 @@ import {
 import { DocumentMatcher, searchedFields } from './matcher.js';
 
 /** Conditions without an index. */
-const SCANNED: ReadonlySet<QueryNode['kind']> = new Set(['vectors', 'keys', 'absence']);
-const THE_ONLY_FIELD = [true];
+const SCANNED: ReadonlySet<QueryNode['kind']> = new Set(['vectors', 'absence']);
+export const THE_ONLY_FIELD = [true];
 const BYTES_PER_LOOKUP = 80;
 const MAX_KEPT_SETS = 16;
 /** For testing one word of a document, in the units of `WorkBudget`. */
@@ -74,7 +74,7 @@ export class QueryEvaluator {
   }
 
   /** Expands all words first, so that a query over the limit is refused whatever the order of its operands. */
-  private *plan(filter: QueryNode): CpuSteps {
+  *plan(filter: QueryNode): CpuSteps {
     if (this.costs.has(filter)) return;
     const { index, budget } = this;
     let cost = filter.kind === 'all' || filter.kind === 'not' ? index.documents.size : 0;
@@ -82,6 +82,8 @@ export class QueryEvaluator {
       const range = filter.kind === 'geo' ? bandOf(filter.circle) : filter.range;
       cost = index.field<NumericFieldIndex>(filter.field).numbers.estimate(range);
       if (filter.kind === 'geo') cost *= Cost.document;
+    } else if (filter.kind === 'keys') {
+      cost = filter.keys.size * Cost.lookup;
     } else if (SCANNED.has(filter.kind)) {
       // Each document is asked, so a conjunction does that only for those that its other operands leave.
       cost = (index.documents.size + 1) * Cost.document;
@@ -196,7 +198,18 @@ export class QueryEvaluator {
       for (const { fields, name, terms } of this.lookupsOf(filter)) {
         yield* terms.collect(name, fields, set, budget);
       }
-    } else set.unite(yield* this.setOf(filter));
+    } else if (filter.kind === 'keys') yield* this.addKeys(set, filter.keys);
+    else set.unite(yield* this.setOf(filter));
+  }
+
+  /** Returns the set. */
+  *addKeys(set: DocumentSet, keys: Iterable<string>): CpuSteps<DocumentSet> {
+    for (const key of keys) {
+      const document = this.index.documents.find(key);
+      if (document >= 0) set.add(document);
+      if (this.budget.shouldYield(Cost.lookup)) yield;
+    }
+    return set;
   }
 
   /** Begins with the cheapest operand. */

@@ -2,7 +2,7 @@
  * Parses the filter of a query by recursive descent.
  *
  *   or      = and { "|" and }
- *   and     = { operand }
+ *   and     = { operand [ "=>{" attributes "}" ] }
  *   operand = { "-" } [ "@" field ":" { "-" } ] ( "(" or ")" | range | tags | "'" terms "'" | text )
  *   text    = terms and phrases up to the next blank or operator, as in `don't`
  *   term    = word | word "*" | "*" word | "%" word "%"
@@ -12,11 +12,11 @@
  */
 import type { HeapGuard } from '../../../datatypes/heap.js';
 import { foldTag } from '../index/fields.js';
-import { findField, type Schema, type TagField, textFields } from '../index/schema.js';
+import { findField, type TagField, textFields } from '../index/schema.js';
 import { failure, isBlank, trimBlanks } from '../syntax/arguments.js';
-import { parseNumber } from '../syntax/numbers.js';
-import type { SearchSettings } from '../syntax/settings.js';
+import { parseNonNegative, parseNumber } from '../syntax/numbers.js';
 import type { Analyzer } from '../text/analyzer.js';
+import { ATTRIBUTES, attributesIn } from './attributes.js';
 import {
   ALL,
   hasPositions,
@@ -25,11 +25,10 @@ import {
   type TagPattern,
   type TermNode,
 } from './filter.js';
+import { parseVectorRange, type VectorContext } from './vectors.js';
 
-export interface FilterContext {
-  readonly schema: Schema;
+export interface FilterContext extends VectorContext {
   readonly analyzer: Analyzer;
-  readonly settings: SearchSettings;
   /** VERBATIM: words are not stemmed. */
   readonly isVerbatim: boolean;
   readonly heap: HeapGuard;
@@ -45,6 +44,7 @@ const OPERATORS = '()|@-';
 /** The characters that must be escaped in a text. */
 const RESERVED = '{}[]:;$';
 const NUMBER = /[+-]?inf|[\d.e+-]*/iy;
+const VECTOR_RANGE = /\s*VECTOR_RANGE\s[^\]]*\]/iy;
 /** From an apostrophe to the next one that ends a word. */
 const QUOTED = /'(?:\\.|[^\\'])*(?:'(?=[\w\x80-\xff])(?:\\.|[^\\'])*)*'(?![\w\x80-\xff])/sy;
 
@@ -106,6 +106,12 @@ export class FilterParser {
   protected match(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.at;
     return pattern.exec(this.text)?.[0];
+  }
+
+  protected take(pattern: RegExp): string | undefined {
+    const text = this.match(pattern);
+    this.at += text?.length ?? 0;
+    return text;
   }
 
   protected unexpected(expectation = '') {
@@ -170,11 +176,25 @@ export class FilterParser {
 
   /** As in valkey-search, a query must have something to search for before its first operator. */
   protected conjunct(): QueryNode[] {
+    if (this.text.startsWith('=>', this.at)) throw this.unexpected();
     const nodes = this.operand();
+    const attributes = this.take(ATTRIBUTES);
+    if (attributes !== undefined && nodes.length > 0)
+      return [this.withAttributes(this.all(nodes), attributes)];
     if (nodes.length === 0 && this.terms === 0 && this.fields === null) {
       if (this.match(/\s*([()|@-]|$)/y) !== undefined) throw this.missing();
     }
     return nodes;
+  }
+
+  protected withAttributes(node: QueryNode, text: string): QueryNode {
+    let weight = 1;
+    for (const [name, value] of attributesIn(text)) {
+      if (name !== 'weight' || node.kind === 'vectors')
+        throw failure(`Unsupported attribute \`$${name}\``);
+      weight = parseNonNegative('$weight', value);
+    }
+    return { ...node, weight: weight * (node.weight ?? 1) };
   }
 
   protected all(operands: QueryNode[], proximity = this.context.proximity): QueryNode {
@@ -245,6 +265,10 @@ export class FilterParser {
 
   /** Reads what follows an opening bracket. */
   protected range(field: string): QueryNode {
+    if (this.match(VECTOR_RANGE) !== undefined && this.context.edition.offers('VECTOR_RANGE')) {
+      const clause = (this.take(VECTOR_RANGE) as string).slice(0, -1);
+      return parseVectorRange(this.context, field, clause, this.take(ATTRIBUTES) ?? '{}');
+    }
     if (findField(this.context.schema, field)?.type !== 'NUMERIC') {
       throw failure(`\`${field}\` is not indexed as a numeric field`);
     }
@@ -345,7 +369,11 @@ export class FilterParser {
   }
 
   protected isAtEndOfText(): boolean {
-    return isBlank(this.text.charCodeAt(this.at)) || OPERATORS.includes(this.char);
+    return (
+      isBlank(this.text.charCodeAt(this.at)) ||
+      OPERATORS.includes(this.char) ||
+      this.text.startsWith('=>', this.at)
+    );
   }
 
   /** Passes over the punctuation between terms. */

@@ -101,6 +101,13 @@ export function positiveTerms(filter: QueryNode): TermNode[] {
   return positiveNodes(filter).filter((node) => node.kind === 'word');
 }
 
+/** The conditions that valkey-search scores. */
+export type ScoredNode = TermNode | TagNode;
+
+export function isScored(node: QueryNode): node is ScoredNode {
+  return node.kind === 'word' || node.kind === 'tags';
+}
+
 export function operandsOf(filter: QueryNode): readonly QueryNode[] {
   if (filter.kind === 'not') return [filter.operand];
   return filter.kind === 'and' || filter.kind === 'or' ? filter.operands : [];

@@ -35,8 +35,12 @@ export class FrequencyReader {
     }
   }
 
-  /** Adds the frequencies of a term's words to `sums`, which is parallel to the list from the document `first` on. */
-  *read(lookups: readonly Lookup[], first: number, sums: Float64Array): CpuSteps {
+  /**
+   * Adds the frequencies of a term's words to `sums`, which is parallel to the list from the document `first` on.
+   *
+   * @param found - Gets the places in `sums` that were 0 before.
+   */
+  *read(lookups: readonly Lookup[], first: number, sums: Float64Array, found?: number[]): CpuSteps {
     const { budget, gaps, list, passes } = this;
     const offset = list.indexOf(first);
     const last = list.documents[offset + sums.length - 1] as number;
@@ -51,7 +55,7 @@ export class FrequencyReader {
           passes.length === 1 ? fields : fields.map((isOn, field) => isOn && pass.includes(field));
         let beyond = Infinity;
         yield* terms.walk(name, first, budget, (words, start, end) => {
-          beyond = this.addChunk(words, start, end, counted, offset, sums);
+          beyond = this.addChunk(words, start, end, counted, offset, sums, found);
           return beyond === Infinity;
         });
         if (pass === passes.at(-1)) next[i] = beyond;
@@ -68,6 +72,7 @@ export class FrequencyReader {
     fields: readonly boolean[],
     offset: number,
     sums: Float64Array,
+    found: number[] | undefined,
   ): number {
     const { list } = this;
     const last = list.documents[offset + sums.length - 1] as number;
@@ -76,8 +81,9 @@ export class FrequencyReader {
       if (document > last) return document;
       const i = list.indexOf(document) - offset;
       const field = fieldAt(words, at);
-      if (i >= 0 && fields[field] === true)
-        sums[i] = this.plus(sums[i] as number, field, frequencyAt(words, at));
+      if (i < 0 || fields[field] !== true) continue;
+      if (found !== undefined && sums[i] === 0) found.push(i);
+      sums[i] = this.plus(sums[i] as number, field, frequencyAt(words, at));
     }
     return Infinity;
   }

@@ -16,8 +16,10 @@ import type { SearchSettings } from '../syntax/settings.js';
 import { QueryEvaluator } from './evaluation.js';
 import { positiveTerms, type QueryNode } from './filter.js';
 import type { DocumentMatcher } from './matcher.js';
-import type { Knn, Query } from './query.js';
-import { type CorpusStatistics, Ranking } from './ranking.js';
+import type { Query } from './query.js';
+import { Ranking } from './ranking.js';
+import { type CorpusStatistics, corpusStatistics } from './statistics.js';
+import type { Knn } from './vectors.js';
 
 /** Listing a key and finding its document costs about as much as this many tests of a known slot. */
 const SLOT_TESTS_PER_KEY = 32;
@@ -34,11 +36,13 @@ export interface QueryScope {
   readonly fetch?: { readonly slots: SlotRange; allMatches(query: Query): CpuSteps<Matches> };
   /** The statistics of the whole cluster, for ranking. Default: those of this server. */
   readonly statistics?: CorpusStatistics;
+  /** See `Edition.alwaysRanks`. In a cluster, that of the node that the client has asked. */
+  readonly alwaysRanks?: boolean | undefined;
 }
 
 export interface Match {
   readonly document: number;
-  /** With KNN, or a range of vectors that names it. */
+  /** With KNN. */
   readonly distance: number | undefined;
 }
 
@@ -84,27 +88,6 @@ function* watched<Result>(
   } finally {
     index.watchers.delete(matches);
   }
-}
-
-/** Counts what ranking needs to know of the documents that this server answers for. */
-export function* corpusStatistics(
-  { accepts, index, settings }: QueryScope,
-  filter: QueryNode,
-  evaluator = new QueryEvaluator(index, settings['max-term-expansions']),
-): CpuSteps<CorpusStatistics> {
-  const { budget } = evaluator;
-  let words = accepts ? 0 : index.textIndex.terms.occurrences;
-  const own = accepts && (yield* index.documents.all(budget));
-  for (let at = own?.next(0) ?? -1; own && at >= 0; at = own.next(at + 1)) {
-    if (index.documents.has(at) && accepts(index.documents.keyBytes(at)))
-      words += index.textIndex.lengthOf(at);
-    else own.delete(at);
-    if (budget.shouldYield(Cost.document)) yield;
-  }
-  const documentFrequencies: number[] = [];
-  for (const term of positiveTerms(filter))
-    documentFrequencies.push(yield* evaluator.count(term, own));
-  return { documents: own?.size ?? index.documents.size, words, documentFrequencies };
 }
 
 export class Matches implements DocumentWatcher {
@@ -157,7 +140,8 @@ export class Matches implements DocumentWatcher {
     const { scorer } = this.query;
     this.whole = scope.fetch && (yield* scope.fetch.allMatches(this.query));
     const statistics =
-      scorer && (scope.statistics ?? (yield* corpusStatistics(scope, filter, evaluator)));
+      scorer &&
+      (scope.statistics ?? (yield* corpusStatistics(evaluator, this.query, scope.accepts, false)));
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
     this.ranking = this.whole?.ranking ?? null;
     if (scorer === null || statistics === null || this.ranking !== null) return;
@@ -181,6 +165,21 @@ export class Matches implements DocumentWatcher {
       : ranking?.scoreOf(document);
   }
 
+  /** Returns what reads the distance that the query yields under a name; undefined if it has no such name. */
+  distanceReader(
+    name: string,
+  ): ((document: number, distance: number | undefined) => number | undefined) | undefined {
+    if (name === this.knn?.scoreName) return (_, distance) => distance;
+    const range = this.query.ranges.find(({ scoreName }) => scoreName === name);
+    if (range === undefined) return undefined;
+    const max = this.scope.index.rules.yieldsFarDistances ? Infinity : range.radius;
+    return (document) => {
+      this.budget.spend(Cost.lookup + range.vector.length * Cost.byte);
+      const distance = this.matcher.distance(range, document);
+      return distance !== undefined && distance <= max ? distance : undefined;
+    };
+  }
+
   /** The words of a match that terms of the query stand for, in the order of the query. */
   matchedWords(document: number, max: number): string[] {
     const { heap, terms } = this.scope.index.textIndex;
@@ -202,7 +201,8 @@ export class Matches implements DocumentWatcher {
     if (whole !== undefined) yield* whole.withChanges(whole.found as DocumentSet);
     const set = whole?.asSet() ?? (yield* this.evaluator.run(this.filter));
     const keys = this.scope.fewKeys?.(set.size / (whole === undefined ? 2 : SLOT_TESTS_PER_KEY));
-    if (keys) set.intersect(yield* this.documentsOf(keys));
+    if (keys)
+      set.intersect(yield* this.evaluator.addKeys(this.scope.index.documents.newSet(), keys));
     else if (whole !== undefined && fetch !== undefined) yield* whole.keepInSlots(set, fetch.slots);
     for (let at = accepts ? set.next(0) : -1; at >= 0; at = set.next(at + 1)) {
       if (!this.changes?.unjudged.has(at) && !this.isAccepted(at)) set.delete(at);
@@ -246,24 +246,13 @@ export class Matches implements DocumentWatcher {
     }
   }
 
-  private *documentsOf(keys: Iterable<string>): CpuSteps<DocumentSet> {
-    const { documents } = this.scope.index;
-    const set = documents.newSet();
-    for (const key of keys) {
-      const document = documents.find(key);
-      if (document >= 0) set.add(document);
-      if (this.budget.shouldYield(Cost.lookup)) yield;
-    }
-    return set;
-  }
-
-  private *nearest({ efRuntime, field, k, vector }: Knn): CpuSteps<Match[]> {
+  private *nearest({ efRuntime, field, isExact, k, vector }: Knn): CpuSteps<Match[]> {
     const { accepts, index, settings } = this.scope;
     const isFiltered = this.filter.kind !== 'all' || accepts !== undefined;
     const neighbors = yield* index.field<VectorFieldIndex>(field).vectors.nearest({
       vector,
       k,
-      prefilterRatio: parseNumber(settings['prefiltering-threshold-ratio']),
+      prefilterRatio: isExact ? 1 : parseNumber(settings['prefiltering-threshold-ratio']),
       ...(efRuntime !== undefined && { efRuntime }),
       ...(isFiltered && { filter: yield* this.filtered() }),
     });
@@ -309,13 +298,10 @@ export class Matches implements DocumentWatcher {
 
   /** One step of `visit`. Returns the document to continue with, or -1 at the end. */
   private visitFrom(first: number, found: DocumentSet, visit: MatchVisitor): number {
-    const { range } = this.query;
-    const cost = range === null ? Cost.comparison : Cost.lookup + range.vector.length * Cost.byte;
     for (let document = found.next(first); document >= 0; document = found.next(document + 1)) {
-      const distance = range === null ? undefined : this.matcher.distance(range, document);
       const isThere = !this.changes?.removed.has(document) && this.stillMatches(document);
-      if (isThere && !visit(document, distance)) break;
-      if (this.budget.shouldYield(cost)) return document + 1;
+      if (isThere && !visit(document, undefined)) break;
+      if (this.budget.shouldYield(Cost.comparison)) return document + 1;
     }
     return -1;
   }

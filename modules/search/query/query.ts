@@ -1,42 +1,41 @@
 /** What FT.SEARCH and FT.AGGREGATE share: the query string with its KNN clause, and the options that bear on it. */
 
 import { TextMap, TextSet } from '../../../protocol/bytes/text-map.js';
+import type { ValueForm } from '../index/document-readers.js';
 import type { SearchIndex } from '../index/search-index.js';
 import {
-  ArgumentReader,
+  type ArgumentReader,
   checkPositive,
   explained,
   failure,
   MAX_UINT32,
   optionValue,
-  parseCount,
   trimBlanks,
   unexpected,
+  upperAscii,
 } from '../syntax/arguments.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
-import { ALL, type QueryNode, type VectorRangeNode } from './filter.js';
+import { KNN_ARROW } from './attributes.js';
+import {
+  ALL,
+  isScored,
+  operandsOf,
+  positiveNodes,
+  type QueryNode,
+  type VectorRangeNode,
+} from './filter.js';
 import { type FilterContext, FilterParser, NO_OFFSETS } from './filter-parser.js';
-import type { Scorer } from './ranking.js';
+import { type Scorer, VALKEY_SCORER } from './scorers.js';
 import { withValkeyStemming } from './stemming.js';
-import { queryVector, vectorFieldNamed } from './vectors.js';
-
-export interface Knn {
-  readonly k: number;
-  readonly field: string;
-  /** The bytes of 32-bit floats. */
-  readonly vector: Uint8Array;
-  readonly efRuntime: number | undefined;
-  /** The name of the distance in replies. */
-  readonly scoreName: string;
-}
+import { type Knn, knnOf, readKnnClause, type VectorContext } from './vectors.js';
 
 export interface Query {
   readonly filter: QueryNode;
   readonly knn: Knn | null;
-  /** The VECTOR_RANGE whose distance replies have. Never together with KNN. */
-  readonly range: VectorRangeNode | null;
-  /** The name of the distance of either. */
-  readonly distanceName: string | undefined;
+  /** The VECTOR_RANGE conditions that name their distance. */
+  readonly ranges: readonly VectorRangeNode[];
+  /** The names of the distances of KNN and of those. */
+  readonly distanceNames: readonly string[];
   /** Null if matches are not ranked. */
   readonly scorer: Scorer | null;
   readonly timeoutMs: number;
@@ -45,13 +44,34 @@ export interface Query {
   readonly isLocalOnly: boolean;
 }
 
-const SIMILARITY = 'Error parsing vector similarity parameters: ';
+/** WITHCURSOR. */
+export interface CursorOptions {
+  /** The rows of one reply, and how long the others are kept. */
+  readonly count: number;
+  readonly maxIdleMs: number;
+  /** Whether all rows are produced by the first request, as in valkey-search, instead of page by page. */
+  readonly isSnapshot: boolean;
+}
+
+/** The most cursors of one index. */
+export const MAX_CURSORS = 128;
+export const DEFAULT_CURSOR = { count: 1000, maxIdleMs: 300_000 };
+/** Finds the names of ranges' distances without parsing the filter. */
+const RANGE_NAME =
+  /(?:\$yield_distance_as\s*:\s*|\[\s*vector_range\s[^[\]]*\sas\s+)([^ \t-\r;}\]]+)/gi;
+const MAX_PAGE_ROWS = 100_000;
 const INVALID_QUERY = failure('Invalid query string syntax');
 
 /** Collects the options of a request, and then parses its query string. */
 export class QueryOptions {
   readonly parameters = new TextMap<string, string>();
+  scorer = VALKEY_SCORER;
+  /** Whether the request has SCORER. */
+  namesScorer = false;
+  /** INKEYS. */
+  keys: TextSet<string> | null = null;
   private readonly used = new TextSet();
+  readonly vectorContext: VectorContext;
   protected readonly index: SearchIndex;
   protected readonly settings: SearchSettings;
   protected timeoutMs = 0;
@@ -67,10 +87,26 @@ export class QueryOptions {
   constructor(index: SearchIndex, settings: SearchSettings) {
     this.index = index;
     this.settings = settings;
+    this.vectorContext = {
+      schema: index.schema,
+      settings,
+      edition: index.edition,
+      resolve: (word) => this.valueOf(word),
+    };
+  }
+
+  /** How replies show a JSON path with several matches. */
+  get valueForm(): ValueForm {
+    return 'value';
   }
 
   /** Reads the next option. @throws {Refusal} When it is unknown. */
   read(words: ArgumentReader): void {
+    if (this.index.edition.accept(words, 'SCORER')) {
+      this.scorer = this.scorerNamed(words.next());
+      this.namesScorer = true;
+      return;
+    }
     const { flags } = this;
     const { keyword } = words;
     const word = words.next();
@@ -85,6 +121,27 @@ export class QueryOptions {
     else if (/^(ALL|SOME)SHARDS$/.test(keyword)) flags.allowsSomeShards = keyword === 'SOMESHARDS';
     // Shards always check that they have the same index.
     else if (!/^(IN)?CONSISTENT$/.test(keyword)) throw unexpected(word);
+  }
+
+  scorerNamed(name: string): Scorer {
+    if (upperAscii(name) === 'BM25STD') return VALKEY_SCORER;
+    throw failure(`Unknown scorer \`${name}\`. The only supported scorer is BM25STD`);
+  }
+
+  /** Null for KNN without words or tags in its filter, which has no relevance. */
+  scorerFor({ filter, knn }: Query): Scorer | null {
+    return knn === null || positiveNodes(filter).some(isScored) ? this.scorer : null;
+  }
+
+  /** Reads what follows WITHCURSOR. */
+  readCursor(words: ArgumentReader): CursorOptions {
+    const cursor = { ...DEFAULT_CURSOR, isSnapshot: true };
+    for (;;) {
+      if (words.accept('COUNT')) cursor.count = readPageSize(words);
+      else if (words.accept('MAXIDLE')) cursor.maxIdleMs = words.count();
+      else return cursor;
+      checkPositive('MAXIDLE', cursor.maxIdleMs, 2 ** 63);
+    }
   }
 
   private readParameters(words: ArgumentReader): void {
@@ -106,18 +163,31 @@ export class QueryOptions {
     const { flags, settings } = this;
     const [filterText, knnText] = this.split(text);
     if (filterText === '' && knnText === undefined) throw INVALID_QUERY;
-    const filter = this.parseFilter(filterText, Boolean(knnText));
+    let filter = this.parseFilter(filterText, Boolean(knnText));
     if (filter === ALL && knnText === '') throw INVALID_QUERY;
-    const knn = knnText ? this.parseKnn(knnText) : null;
+    if (this.keys !== null)
+      filter = {
+        kind: 'and',
+        operands: [filter, { kind: 'keys', keys: this.keys }],
+        proximity: null,
+      };
+    const knn = knnText
+      ? knnOf(this.vectorContext, readKnnClause(knnText, this.index.edition))
+      : null;
     this.checkOptions();
     const { allowsSomeShards, isLocalOnly } = flags;
     const timeoutMs = this.timeoutMs || settings['default-timeout-ms'];
-    const distanceName = knn?.scoreName;
+    const ranges = positiveNodes(filter).filter(
+      (node): node is VectorRangeNode => node.kind === 'vectors' && node.scoreName !== undefined,
+    );
+    const distanceNames = [knn, ...ranges].flatMap((one) => one?.scoreName ?? []);
+    if (new TextSet(distanceNames).size < distanceNames.length)
+      throw failure('Two distances have the same name');
     return {
       filter,
       knn,
-      range: null,
-      distanceName,
+      ranges,
+      distanceNames,
       scorer: null,
       timeoutMs,
       allowsSomeShards,
@@ -138,7 +208,8 @@ export class QueryOptions {
 
   /** @throws {Refusal} When the filter of a query string is invalid with the options so far. */
   checkFilter(text: string): void {
-    this.parseFilter(this.split(text)[0], false);
+    // The parameters of a range may still follow.
+    if (!/vector_range/i.test(text)) this.parseFilter(this.split(text)[0], false);
   }
 
   private split(text: string): [string, string | undefined] {
@@ -148,24 +219,30 @@ export class QueryOptions {
   }
 
   protected splitAtKnn(text: string): [string, string | undefined] {
-    return splitAt(text, /=>/y);
+    const parts = splitAt(text, /=>/y);
+    const hasAttributes =
+      parts[1]?.startsWith('{') && this.index.edition.offers('A query attribute');
+    return hasAttributes ? splitAt(text, KNN_ARROW) : parts;
   }
 
-  /** The name of the distance, if there is a KNN clause. FT.AGGREGATE needs it before its PARAMS are known. */
-  scoreNameIn(text: string): string | undefined {
-    const [, knnText] = this.split(text);
-    return knnText ? readKnnClause(knnText).scoreName : undefined;
+  /** The names of the distances, which may be parameters. FT.AGGREGATE needs them before its PARAMS are known. */
+  distanceNamesIn(text: string): string[] {
+    const [filterText, knnText] = this.split(text);
+    const names = Array.from(filterText.matchAll(RANGE_NAME), ([, name]) => name as string);
+    return knnText ? [readKnnClause(knnText, this.index.edition).scoreName, ...names] : names;
   }
 
   private parseFilter(text: string, hasKnn: boolean): QueryNode {
     const { parameters, settings, slop } = this;
     const { isInOrder, isVerbatim } = this.flags;
-    const { schema, textIndex } = this.index;
+    const { edition, schema, textIndex } = this.index;
     const proximity = slop === null && !isInOrder ? null : { slop: slop ?? Infinity, isInOrder };
     if (proximity !== null && !schema.hasOffsets) throw NO_OFFSETS;
     if (text === '') return ALL;
     const context = {
       schema,
+      edition,
+      resolve: this.vectorContext.resolve,
       analyzer: textIndex.analyzer,
       settings,
       isVerbatim,
@@ -180,28 +257,14 @@ export class QueryOptions {
     const filter = explained(`Invalid filter expression: \`${text}\`. `, () =>
       new FilterParser(text, context).parse(),
     );
+    if (rangeCountOf(filter) + Number(hasKnn) > 1)
+      throw failure('A query can have only one VECTOR_RANGE or KNN clause');
     return this.settings['stem-all-queries']
       ? filter
       : withValkeyStemming(filter, hasKnn, context.proximity !== null);
   }
 
-  private parseKnn(text: string): Knn {
-    const { settings } = this;
-    const clause = readKnnClause(text);
-    const field = vectorFieldNamed(this.index.schema, clause.field);
-    const knn = explained(SIMILARITY, () => {
-      const count = (word: string) => parseCount(this.valueOf(word), MAX_UINT32);
-      const [k, vector] = [count(clause.k), queryVector(field, this.valueOf(clause.vector))];
-      const efRuntime = clause.efRuntime === undefined ? undefined : count(clause.efRuntime);
-      const scoreName = this.valueOf(clause.scoreName);
-      return { k, field: field.alias, vector, efRuntime, scoreName };
-    });
-    checkPositive('`EF_RUNTIME`', knn.efRuntime ?? 1, settings['max-vector-ef-runtime']);
-    checkPositive('KNN parameter', knn.k, settings['max-vector-knn']);
-    return knn;
-  }
-
-  /** A word of the KNN clause, or the parameter that it names. */
+  /** A word of a vector clause, or the parameter that it names. */
   private valueOf(word: string): string {
     if (!word.startsWith('$')) return word;
     const value = this.parameters.get(word.slice(1));
@@ -209,6 +272,19 @@ export class QueryOptions {
     this.used.add(word.slice(1));
     return value;
   }
+}
+
+function rangeCountOf(filter: QueryNode): number {
+  const nodes = [filter];
+  for (const node of nodes) nodes.push(...operandsOf(node));
+  return nodes.filter(({ kind }) => kind === 'vectors').length;
+}
+
+/** The COUNT of a cursor in the syntax of valkey-search. */
+export function readPageSize(words: ArgumentReader): number {
+  const count = words.count();
+  checkPositive('COUNT', count, MAX_PAGE_ROWS);
+  return count;
 }
 
 /** The filter, and what follows `=>` if there is one outside of tags. @param arrow - A sticky pattern for it. */
@@ -227,36 +303,4 @@ export function splitAt(text: string, arrow: RegExp): [string, string | undefine
     }
   }
   return [trimBlanks(text), undefined];
-}
-
-/** The words of `[KNN k @field vector [EF_RUNTIME n] [AS name]]`. */
-function readKnn(text: string) {
-  if (!text.endsWith(']')) throw failure(`Expecting ']' got '${text.slice(-1)}'`);
-  if (!text.startsWith('[')) throw failure(`Expecting '[' got '${text.charAt(0)}'`);
-  const words = new ArgumentReader(text.slice(1, -1).match(/[^ \t-\r]+/g) ?? []);
-  const next = (what: string) => {
-    if (words.remaining === 0) throw failure(`${what} argument is missing`);
-    return words.next();
-  };
-  if (words.remaining === 0) throw failure('Missing parameters');
-  if (!words.accept('KNN')) throw failure(`\`${words.next()}\`. Expecting \`KNN\``);
-  const [k, field] = [next('KNN'), next('Vector field')];
-  if (!field.startsWith('@')) {
-    throw failure(
-      `Unexpected argument \`${field}\`. Expecting a vector field name, starting with '@'`,
-    );
-  }
-  const vector = next('Blob attribute');
-  let efRuntime: string | undefined;
-  let scoreName = `__${field.slice(1)}_score`;
-  while (words.remaining > 0) {
-    if (words.accept('EF_RUNTIME')) efRuntime = next('EF_RUNTIME');
-    else if (words.accept('AS')) scoreName = next('AS');
-    else throw unexpected(words.next());
-  }
-  return { k, field: field.slice(1), vector, efRuntime, scoreName };
-}
-
-function readKnnClause(text: string) {
-  return explained(`${SIMILARITY}\`${text}\`. `, () => readKnn(text));
 }

@@ -1,9 +1,11 @@
 /**
  * Scores documents by their relevance to the terms of a query.
  *
- * A term counts as one, whatever words it stands for: its frequency in a document is that of all of them, each weighted
- * by its field, and its document frequency is the number of documents that it matches. A document's score is the sum
- * over the terms by which it matches. Tags, ranges and negations add nothing.
+ * A document's score is the sum over the terms by which it matches, times its own score. Ranges and negations add nothing.
+ *
+ * For Redis' scorers, a term counts as one, whatever words it stands for: its frequency in a document is that of all of
+ * them, each weighted by its field, and its document frequency is the number of documents that it matches. Tags add
+ * nothing. valkey-search's scorer leaves terms and tags to `WordScores`.
  *
  * All matches are scored together, one term at a time, from the postings and from columns of the index.
  */
@@ -11,57 +13,15 @@ import { fewNumbers } from '../../../protocol/bytes/byte-views.js';
 import type { DocumentList, DocumentSet } from '../store/document-set.js';
 import { Cost, type CpuSteps, finish } from '../store/work-budget.js';
 import type { QueryEvaluator } from './evaluation.js';
-import { operandsOf, positiveTerms, type QueryNode, type TermNode } from './filter.js';
+import { isScored, operandsOf, positiveTerms, type QueryNode, type TermNode } from './filter.js';
 import { FrequencyReader } from './frequencies.js';
 import { FIELD_STRIDE } from './proximity.js';
+import type { Scorer } from './scorers.js';
+import { type CorpusStatistics, termStatistics } from './statistics.js';
+import { WordScores } from './word-scores.js';
 
 /** Limits the duration of a step, and the memory for each level of a nested query. */
 const MAX_BATCH_DOCUMENTS = 32_768;
-
-/** Plain data. Those of shards are summed, so that a document has the same score in a cluster as on one server. */
-export interface CorpusStatistics {
-  readonly documents: number;
-  /** In all text fields of all documents. */
-  readonly words: number;
-  /** In the order of `positiveTerms`: the documents that each matches. */
-  readonly documentFrequencies: readonly number[];
-}
-
-export function sumOfStatistics(
-  all: readonly CorpusStatistics[],
-  termCount: number,
-): CorpusStatistics {
-  const sum = (of: (one: CorpusStatistics) => number) =>
-    all.reduce((total, one) => total + of(one), 0);
-  return {
-    documents: sum(({ documents }) => documents),
-    words: sum(({ words }) => words),
-    documentFrequencies: Array.from({ length: termCount }, (_, i) =>
-      sum((one) => one.documentFrequencies[i] ?? 0),
-    ),
-  };
-}
-
-/** What a scorer knows of a term. */
-export interface TermStatistics {
-  readonly documentFrequency: number;
-  readonly documents: number;
-  /** The mean number of words in a document. */
-  readonly meanLength: number;
-}
-
-/** Scores a term in one document, given the document's length in words and the frequency of its most frequent word. */
-export type TermScorer = (frequency: number, length: number, maxFrequency: number) => number;
-
-export interface Scorer {
-  forTerm(term: TermStatistics): TermScorer;
-  /** Whether only the best of several alternatives counts. */
-  readonly takesBestAlternative?: boolean;
-  /** Whether the query `*` counts as a term that each document has once. */
-  readonly scoresAll?: boolean;
-  /** Makes the score of the sum. */
-  finish?(sum: number): number;
-}
 
 function zeros(length: number): Float64Array {
   return fewNumbers(Float64Array, length).fill(0);
@@ -89,6 +49,7 @@ export class Ranking {
   private readonly statistics: CorpusStatistics;
   private readonly documentFrequencies: ReadonlyMap<TermNode, number | undefined>;
   private readonly frequencies: FrequencyReader;
+  private readonly words: WordScores | null;
   private readonly matches: DocumentSet;
   /** For alternatives other than single terms: those of `matches` that they match. */
   private readonly alternatives = new Map<QueryNode, DocumentSet>();
@@ -117,6 +78,9 @@ export class Ranking {
       evaluator.index.textIndex.weights,
       evaluator.budget,
     );
+    this.words = scorer.scoresWords
+      ? new WordScores(evaluator, this.list, scorer, statistics)
+      : null;
     this.matches = matches;
     this.sums = zeros(matches.size);
   }
@@ -131,7 +95,7 @@ export class Ranking {
 
   /** The score of a match that has not changed during the query. */
   scoreOf(document: number): number {
-    return this.finished(this.sums[this.list.indexOf(document)] as number);
+    return this.finished(document, this.sums[this.list.indexOf(document)] as number);
   }
 
   /** The score of a match that has changed. */
@@ -144,21 +108,28 @@ export class Ranking {
     budget.spend(
       (Cost.document + index.textIndex.lengthOf(document)) * this.documentFrequencies.size,
     );
-    return this.finished(sums[0] as number);
+    return this.finished(document, sums[0] as number);
   }
 
-  private finished(sum: number): number {
-    return this.scorer.finish === undefined ? sum : this.scorer.finish(sum);
+  private finished(document: number, sum: number): number {
+    const own = this.evaluator.index.scoreOf(document);
+    return this.scorer.finish === undefined ? sum * own : this.scorer.finish(sum, own);
   }
 
   /** Writes a node's share of each document's score to `shares`, which must be all zeros. */
   private *score(node: QueryNode, batch: Batch, shares: Float64Array): CpuSteps {
     if (this.evaluator.budget.shouldYield(shares.length)) yield;
-    if (node.kind === 'not') return;
+    const { words } = this;
+    // Without any text there is no mean length, and valkey-search scores all documents 0.
+    if (node.kind === 'not' || (words !== null && this.statistics.words === 0)) return;
     if (this.filter.kind === 'all' && this.scorer.scoresAll)
       return this.applyScorer(this.statistics.documents, batch, shares.fill(1));
-    if (node.kind === 'word') {
-      const first = batch.documents[0] as number;
+    const first = batch.documents[0] as number;
+    if (node.kind === 'all') words?.scoreAll(batch.documents, shares);
+    else if (words !== null && isScored(node)) {
+      if (batch.isRewritten) shares[0] = words.rescore(node, first);
+      else yield* words.score(node, batch.documents, shares);
+    } else if (node.kind === 'word') {
       if (batch.isRewritten) shares[0] = this.frequencyIn(first, node);
       else yield* this.frequencies.read(this.evaluator.lookupsOf(node), first, shares);
       this.applyScorer(this.documentFrequencies.get(node) ?? 0, batch, shares);
@@ -175,7 +146,7 @@ export class Ranking {
       shares = shares?.fill(0) ?? zeros(totals.length);
       yield* this.score(operand, batch, shares);
       // A term that a document does not have scores 0 anyway.
-      if (isUnion && operand.kind !== 'word' && shares.some((share) => share !== 0))
+      if (isUnion && !isScored(operand) && shares.some((share) => share !== 0))
         yield* this.clearUnmatched(operand, batch, shares);
       combine(totals, shares, isUnion && this.scorer.takesBestAlternative === true);
     }
@@ -210,11 +181,7 @@ export class Ranking {
   /** Replaces the frequencies of a term with its scores. */
   private applyScorer(documentsWithTerm: number, batch: Batch, values: Float64Array): void {
     const { textIndex } = this.evaluator.index;
-    // A document may have been added after the statistics were taken.
-    const documentFrequency = documentsWithTerm || 1;
-    const documents = Math.max(this.statistics.documents, documentFrequency);
-    const meanLength = this.statistics.words / documents || 1;
-    const scoreOf = this.scorer.forTerm({ documentFrequency, documents, meanLength });
+    const scoreOf = this.scorer.forTerm(termStatistics(this.statistics, documentsWithTerm));
     for (let i = 0; i < values.length; i++) {
       const frequency = values[i] as number;
       if (frequency === 0) continue;

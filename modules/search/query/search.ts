@@ -1,44 +1,42 @@
 /** FT.SEARCH in three steps: parsing the request, running it on this server, and writing the reply. */
 
+import { TextSet } from '../../../protocol/bytes/text-map.js';
 import type { Keyspace } from '../../module.js';
 import type { ValueForm } from '../index/document-readers.js';
 import { fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { TopK } from '../store/top-k.js';
-import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
-import {
-  ArgumentReader,
-  explained,
-  failure,
-  MAX_UINT32,
-  optionValue,
-} from '../syntax/arguments.js';
-import { formatNumber } from '../syntax/numbers.js';
+import { Cost, type CpuSteps } from '../store/work-budget.js';
+import { ArgumentReader, explained, failure, optionValue } from '../syntax/arguments.js';
+import { formatNumber, SCORE_DIGITS } from '../syntax/numbers.js';
 import type { PendingReply } from '../syntax/replies.js';
 import { foldCase } from '../text/characters.js';
 import { numberReader, textReader } from './field-values.js';
 import { listReply } from './list-reply.js';
 import { type Matches, type QueryScope, withMatches } from './matches.js';
-import { type Query, QueryOptions } from './query.js';
-
-const DISTANCE_DIGITS = 12;
+import { type CursorOptions, type Query, QueryOptions } from './query.js';
 
 interface Returned {
-  /** An alias, an identifier, or the name of the KNN score. */
+  /** An alias, an identifier, or the name of a distance. */
   readonly source: string;
   readonly name: string;
 }
 
-export interface SearchPlan {
+/** Which matches of a query are returned, and in which order. */
+export interface HitSelection {
   readonly query: Query;
   /** LIMIT. */
   readonly first: number;
   readonly count: number;
-  /** Null for all fields; empty for NOCONTENT. */
-  readonly returned: readonly Returned[] | null;
-  /** An alias, or the name of the KNN score. */
+  /** An alias, or the name of a distance. */
   readonly sortBy: string | null;
   readonly isDescending: boolean;
+}
+
+export interface SearchPlan extends HitSelection {
+  /** Null for all fields; empty for NOCONTENT. */
+  readonly returned: readonly Returned[] | null;
+  readonly cursor: CursorOptions | null;
   readonly hasSortKeys: boolean;
   /** Whether numeric sort keys are shown as the strings that are stored. */
   readonly hasStoredSortKeys: boolean;
@@ -65,15 +63,15 @@ export interface SearchHit extends Ranked {
   readonly fields: readonly string[];
 }
 
-export interface SearchResult {
+export interface SearchResult<Hit = SearchHit> {
   /** The number of matches, before LIMIT. */
   readonly total: number;
-  readonly hits: readonly SearchHit[];
+  readonly hits: readonly Hit[];
 }
 
 /** @param given - The words after the name of the index. */
 export function parseSearch(
-  { index, settings }: QueryScope,
+  { alwaysRanks, index, settings }: QueryScope,
   given: readonly string[],
   options = new QueryOptions(index, settings),
 ): SearchPlan {
@@ -82,22 +80,29 @@ export function parseSearch(
   let [first, count] = [0, 10];
   let returned: Returned[] | null = null;
   let sortBy: string | null = null;
-  let [hasContent, isDescending, hasSortKeys] = [true, false, false];
+  let cursor: CursorOptions | null = null;
+  let [hasContent, isDescending, hasSortKeys, hasScores] = [true, false, false, false];
+  const { edition, schema } = index;
   while (words.remaining > 0) {
     if (words.accept('NOCONTENT')) hasContent = false;
     else if (words.accept('WITHSORTKEYS')) hasSortKeys = true;
     else if (words.accept('RETURN')) returned = optionValue('RETURN', () => readReturned(words));
     else if (words.accept('LIMIT')) [first, count] = readLimit(words);
+    else if (edition.accept(words, 'WITHSCORES')) hasScores = true;
+    else if (edition.accept(words, 'INKEYS')) options.keys = new TextSet(words.take(words.count()));
+    else if (edition.accept(words, 'WITHCURSOR')) cursor = options.readCursor(words);
     else if (words.accept('SORTBY')) {
       sortBy = optionValue('SORTBY', () => words.next());
       isDescending = !words.accept('ASC') && words.accept('DESC');
     } else options.read(words);
   }
   const query = options.parse(text);
-  if (sortBy !== null && sortBy !== query.distanceName) fieldNamed(index.schema, sortBy);
+  if (sortBy !== null && !query.distanceNames.includes(sortBy)) fieldNamed(schema, sortBy);
   options.checkAllUsed();
+  const isRanked = (alwaysRanks || options.namesScorer) && sortBy === null && count > 0;
   return {
-    query,
+    query: isRanked || hasScores ? { ...query, scorer: options.scorerFor(query) } : query,
+    cursor,
     first,
     count,
     returned: hasContent ? returned : [],
@@ -105,8 +110,8 @@ export function parseSearch(
     isDescending,
     hasSortKeys,
     hasStoredSortKeys: false,
-    hasScores: false,
-    valueForm: 'value',
+    hasScores,
+    valueForm: options.valueForm,
     decorate: null,
   };
 }
@@ -116,7 +121,7 @@ export function readLimit(words: ArgumentReader): [first: number, count: number]
 }
 
 function readReturned(outer: ArgumentReader): Returned[] {
-  const words = new ArgumentReader(outer.take(outer.count(MAX_UINT32)));
+  const words = outer.counted();
   const returned: Returned[] = [];
   while (words.remaining > 0) {
     const source = words.next();
@@ -135,58 +140,72 @@ function compareValues<T extends number | string>(a: T, b: T): number {
   return a < b ? -1 : 1;
 }
 
-/** By SORTBY, with documents that lack the field last; then by the distance of KNN; then by score. */
+/** By SORTBY, with documents that lack the field last; then by the distance of KNN and by score. */
 function compareRanks(
-  { isDescending, query }: SearchPlan,
+  { isDescending, query }: HitSelection,
   a: Omit<Ranked, 'key'>,
   b: Ranked,
 ): number {
   if (a.sortValue === b.sortValue) {
-    return (
-      (query.knn === null ? 0 : (a.distance ?? 0) - (b.distance ?? 0)) ||
-      (b.score ?? 0) - (a.score ?? 0)
-    );
+    const byDistance = query.knn === null ? 0 : (a.distance ?? 0) - (b.distance ?? 0);
+    const byScore = (b.score ?? 0) - (a.score ?? 0);
+    return query.scorer?.hasValkeyOrder ? byScore || byDistance : byDistance || byScore;
   }
   if (a.sortValue === undefined || b.sortValue === undefined)
     return a.sortValue === undefined ? 1 : -1;
   return compareValues(a.sortValue, b.sortValue) * (isDescending ? -1 : 1);
 }
 
-/** Hits of equal rank are ordered by key, so that `k9` precedes `k10`. */
-export function hitOrder(plan: SearchPlan): (a: Ranked, b: Ranked) => number {
+/** Hits of equal rank are ordered by key. `k9` precedes `k10`, unless valkey-search's scorer has ranked them. */
+export function hitOrder(plan: HitSelection): (a: Ranked, b: Ranked) => number {
+  const isBytewise = plan.query.scorer?.hasValkeyOrder && plan.sortBy === null;
   return (a, b) =>
-    compareRanks(plan, a, b) || a.key.length - b.key.length || compareValues(a.key, b.key);
+    compareRanks(plan, a, b) ||
+    (isBytewise ? 0 : a.key.length - b.key.length) ||
+    compareValues(a.key, b.key);
 }
 
 interface Candidate extends Ranked {
   readonly document: number;
 }
 
+/** Returns what makes a hit of the document that the index's source shows. */
+export type HitLoader<Hit> = (index: SearchIndex, matches: Matches) => (one: Candidate) => Hit;
+
 /** Without SORTBY, KNN and a scorer, hits are in the order of their documents' numbers. */
-export function runSearch(scope: QueryScope, plan: SearchPlan): CpuSteps<SearchResult> {
-  return withMatches(scope, plan.query, (matches) => loadHits(scope.index, plan, matches));
+export function selectHits<Hit>(
+  scope: QueryScope,
+  plan: HitSelection,
+  loader: HitLoader<Hit>,
+): CpuSteps<SearchResult<Hit>> {
+  return withMatches(scope, plan.query, (matches) => loadHits(scope.index, plan, matches, loader));
 }
 
-function* loadHits(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps<SearchResult> {
+export function runSearch(scope: QueryScope, plan: SearchPlan): CpuSteps<SearchResult> {
+  return selectHits(scope, plan, (index, matches) => hitLoader(index, plan, matches));
+}
+
+function* loadHits<Hit>(
+  index: SearchIndex,
+  plan: HitSelection,
+  matches: Matches,
+  loader: HitLoader<Hit>,
+): CpuSteps<SearchResult<Hit>> {
   const total = matches.count;
-  const hits: SearchHit[] = [];
-  const load = hitLoader(index, plan);
+  const hits: Hit[] = [];
+  const load = loader(index, matches);
   for (const candidate of plan.count === 0 ? [] : yield* page(index, plan, matches)) {
     const { distance, document, key } = candidate;
     const isThere =
       matches.stillMatches(document, distance) && index.documents.keyOf(document) === key;
-    if (isThere && index.open(document)) {
-      const hit = load(candidate);
-      hits.push(hit);
-      matches.budget.copied(hit.fields);
-    }
+    if (isThere && index.open(document)) hits.push(load(candidate));
     if (matches.budget.shouldYield(Cost.document)) yield;
   }
   return { total, hits };
 }
 
 /** The matches within LIMIT. */
-function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps<Candidate[]> {
+function* page(index: SearchIndex, plan: HitSelection, matches: Matches): CpuSteps<Candidate[]> {
   const { count, first, query, sortBy } = plan;
   const { documents } = index;
   const { budget } = matches;
@@ -203,7 +222,7 @@ function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps
     });
     return candidates;
   }
-  const sortValueOf = sortValueReader(index, plan, budget);
+  const sortValueOf = sortValueReader(index, plan, matches);
   const top = new TopK<Candidate>(first + count, hitOrder(plan));
   yield* matches.visit((document, distance) => {
     const sortValue = sortValueOf(document, distance);
@@ -219,17 +238,21 @@ function* page(index: SearchIndex, plan: SearchPlan, matches: Matches): CpuSteps
   return (yield* top.sorted(budget)).slice(first);
 }
 
-export function sortField(schema: Schema, { query, sortBy }: SearchPlan) {
-  return sortBy === null || sortBy === query.distanceName ? undefined : findField(schema, sortBy);
+export function sortField(schema: Schema, { query, sortBy }: HitSelection) {
+  return sortBy === null || query.distanceNames.includes(sortBy)
+    ? undefined
+    : findField(schema, sortBy);
 }
 
 function sortValueReader(
   index: SearchIndex,
-  plan: SearchPlan,
-  budget: WorkBudget,
+  plan: HitSelection,
+  matches: Matches,
 ): (document: number, distance: number | undefined) => Ranked['sortValue'] {
-  const field = sortField(index.schema, plan);
-  if (field === undefined) return (_, distance) => (plan.sortBy === null ? undefined : distance);
+  if (plan.sortBy === null) return () => undefined;
+  const distanceOf = matches.distanceReader(plan.sortBy);
+  if (distanceOf !== undefined) return distanceOf;
+  const [field, { budget }] = [fieldNamed(index.schema, plan.sortBy), matches];
   if (field.type === 'NUMERIC') return numberReader(index, field.alias);
   const isFolded = field.flags?.includes('SORTABLE') && !field.flags.includes('UNF');
   const textOf = textReader(index, field, 'value', budget);
@@ -240,30 +263,36 @@ function sortValueReader(
   };
 }
 
-/** Returns what makes a hit of the document that the index's source shows. */
 function hitLoader(
   { schema, source }: SearchIndex,
   plan: SearchPlan,
+  matches: Matches,
 ): (one: Candidate) => SearchHit {
-  const scoreName = plan.query.distanceName;
-  const showsScore = plan.returned?.length !== 0 || plan.hasSortKeys;
+  const showsDistances = plan.returned?.length !== 0 || plan.hasSortKeys;
+  const names = showsDistances ? plan.query.distanceNames : [];
+  const readers = names.map((name) => matches.distanceReader(name));
   const sorted = sortField(schema, plan);
+  const sortedDistance = plan.sortBy === null ? -1 : names.indexOf(plan.sortBy);
   const returned = plan.returned?.map(({ name, source }) => {
     return {
       name,
-      isScore: source === scoreName,
+      distanceAt: names.indexOf(source),
       identifier: findField(schema, source)?.identifier ?? source,
     };
   });
   const { decorate, valueForm } = plan;
-  return ({ distance, key, score, sortValue }) => {
-    const shown =
-      distance === undefined || !showsScore ? undefined : formatNumber(distance, DISTANCE_DIGITS);
+  return ({ distance, document, key, score, sortValue }) => {
+    const distances = readers.map((read) => {
+      const value = read?.(document, distance);
+      return value === undefined ? value : formatNumber(value, SCORE_DIGITS);
+    });
     const sortKey =
-      plan.sortBy === scoreName ? shown : sorted && source[valueForm](sorted.identifier);
+      sortedDistance >= 0
+        ? distances[sortedDistance]
+        : sorted && source[valueForm](sorted.identifier);
     let fields: string[] = [];
-    for (const { identifier, isScore, name } of returned ?? []) {
-      const value = isScore ? shown : source[valueForm](identifier);
+    for (const { distanceAt, identifier, name } of returned ?? []) {
+      const value = distanceAt >= 0 ? distances[distanceAt] : source[valueForm](identifier);
       if (value !== undefined) fields.push(name, decorate?.(identifier, value) ?? value);
     }
     if (returned === undefined) {
@@ -275,27 +304,43 @@ function hitLoader(
       }
       // Before the document, whose own typed member then replaces it in clients that merge the two.
       if (sorted && sortKey !== undefined && isJson) fields.unshift(sorted.alias, sortKey);
-      if (scoreName !== undefined && shown !== undefined) fields.unshift(scoreName, shown);
+      for (let i = names.length - 1; i >= 0; i--)
+        if (distances[i] !== undefined) fields.unshift(names[i] as string, distances[i] as string);
     }
+    matches.budget.copied(fields);
     return { key, distance, score, sortValue, sortKey: sortKey ?? '', fields };
   };
 }
 
+/** The elements that valkey-search's reply has for a hit. */
+export function elementsOf(
+  { hasScores, hasSortKeys, returned }: SearchPlan,
+  { fields, key, score = 0, sortKey }: SearchHit,
+): (string | readonly string[])[] {
+  const elements: (string | readonly string[])[] = [key];
+  if (hasScores) elements.push(formatNumber(score, SCORE_DIGITS));
+  if (hasSortKeys) elements.push(`#${sortKey}`);
+  if (returned?.length !== 0) elements.push(fields);
+  return elements;
+}
+
 export function* searchReply(
   keyspace: Keyspace,
-  { hasSortKeys, returned }: SearchPlan,
+  plan: SearchPlan,
   { hits, total }: SearchResult,
 ): CpuSteps<PendingReply> {
-  const hasContent = returned?.length !== 0;
-  const writeHits = yield* listReply(keyspace, hits, (reply, { fields, key, sortKey }) => {
-    reply.latin1(key);
-    if (hasSortKeys) reply.latin1(`#${sortKey}`);
-    if (!hasContent) return;
-    reply.array(fields.length);
-    for (const text of fields) reply.latin1(text);
+  const writeHits = yield* listReply(keyspace, hits, (reply, hit) => {
+    for (const element of elementsOf(plan, hit)) {
+      if (typeof element === 'string') reply.latin1(element);
+      else {
+        reply.array(element.length);
+        for (const text of element) reply.latin1(text);
+      }
+    }
   });
+  const width = hits[0] === undefined ? 0 : elementsOf(plan, hits[0]).length;
   return (reply) => {
-    reply.array(1 + hits.length * (1 + Number(hasContent) + Number(hasSortKeys)));
+    reply.array(1 + hits.length * width);
     reply.integer(total);
     writeHits(reply);
   };

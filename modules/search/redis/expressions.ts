@@ -12,10 +12,15 @@ import {
   ofDate,
 } from '../aggregate/functions.js';
 import { parseTime } from '../aggregate/time.js';
-import { asNumber, asText, isTrue, type RowValue } from '../aggregate/values.js';
+import {
+  asNumber,
+  asText,
+  isTrue,
+  type RowValue,
+  asRoundedText as textOf,
+} from '../aggregate/values.js';
 import { parsePosition } from '../index/geo.js';
 import { failure, lowerAscii } from '../syntax/arguments.js';
-import { formatNumber } from '../syntax/numbers.js';
 import { charactersOf, lowerCase, skipCharacters, upperCase } from '../text/characters.js';
 
 const BY_SYMBOL: Readonly<Record<string, BinaryOperator>> = Object.assign({}, ...OPERATORS, {
@@ -66,13 +71,6 @@ export const REDIS_OPERATORS: OperatorTable = [
   Object.fromEntries(named('<= >= == != < >', comparison)),
   ...['+ -', '* / %', '^'].map((symbols) => Object.fromEntries(named(symbols, calculation))),
 ];
-
-/** Redis writes a whole number with all of its digits, and any other with 12. */
-export function textOf(value: RowValue): string {
-  if (typeof value !== 'number') return asText(value);
-  const isWhole = Number.isInteger(value) && Math.abs(value) < 2 ** 63;
-  return isWhole ? `${BigInt(value)}` : formatNumber(value, 12);
-}
 
 /** Each of the two points is a text `longitude,latitude` or two numbers. In metres, to the centimetre. */
 function geoDistance(values: readonly RowValue[]): RowValue {

@@ -1,6 +1,7 @@
 import { foldTag } from '../index/fields.js';
 import { isOnMap } from '../index/geo.js';
 import { findField, type TagField, textFields } from '../index/schema.js';
+import { ATTRIBUTES, attributesIn } from '../query/attributes.js';
 import {
   type AbsenceNode,
   ALL,
@@ -23,26 +24,12 @@ const PHRASE = /"(?:\\.|[^\\"])*"/sy;
 const PARAMETER = /\$\w+/y;
 /** A word of a range, a circle or a comparison. */
 const ARGUMENT = /[^ \t-\r,\])|]*/y;
-const ATTRIBUTES = /\s*=>\s*\{[^}]*\}/y;
 /** The longest vector. A query can name a parameter many times, and each makes a copy. */
 const MAX_PARAMETER_BYTES = 256 * 1024;
 /** A group takes twice as many frames of the stack as in the base class. */
 const MAX_DEPTH = 256;
 const HEAP_PER_BYTE = 16;
 const METRES: Readonly<Record<string, number>> = { m: 1, km: 1000, ft: 0.3048, mi: 1609.34 };
-
-/** The names in lower case and the values of `=>{$name: value; …}`. */
-export function attributesIn(text: string): [name: string, value: string][] {
-  const parts = text.slice(text.indexOf('{') + 1, text.lastIndexOf('}')).split(';');
-  return parts
-    .map(trimBlanks)
-    .filter((part) => part !== '')
-    .map((part) => {
-      const [, name, value = ''] = /^\$(\w+)\s*:\s*([^ \t-\r]+)$/.exec(part) ?? [];
-      if (name === undefined) throw failure(`Invalid attribute \`${part}\``);
-      return [lowerAscii(name), value];
-    });
-}
 
 function isTrue(attribute: string, value: string): boolean {
   if (!/^(true|false)$/i.test(value)) throw failure(`$${attribute} must be true or false`);
@@ -114,12 +101,6 @@ export class RedisFilterParser extends FilterParser {
       : [{ kind: 'or', operands: found.map((nodes) => this.all(nodes)) }];
   }
 
-  private take(pattern: RegExp): string | undefined {
-    const text = this.match(pattern);
-    this.at += text?.length ?? 0;
-    return text;
-  }
-
   protected override operand(): QueryNode[] {
     const isOptional = this.take(/\s*~[\s~]*/y) !== undefined;
     this.skipBlanks();
@@ -131,7 +112,7 @@ export class RedisFilterParser extends FilterParser {
     return isOptional ? [{ kind: 'or', operands: [this.all(nodes), ALL] }] : nodes;
   }
 
-  private withAttributes(given: QueryNode, text: string): QueryNode {
+  protected override withAttributes(given: QueryNode, text: string): QueryNode {
     let node = given;
     for (const [name, written] of attributesIn(text)) {
       const value = this.resolved(written);
@@ -230,10 +211,6 @@ export class RedisFilterParser extends FilterParser {
 
   protected override checkTextFields(): void {
     if (this.fields?.some((alias) => !this.isUnknown(alias))) super.checkTextFields();
-  }
-
-  protected override isAtEndOfText(): boolean {
-    return super.isAtEndOfText() || this.text.startsWith('=>', this.at);
   }
 
   protected override textOperand(): QueryNode[] {

@@ -3,8 +3,8 @@ import type { ReplyWriter } from '../../module.js';
 import type { IndexCounts } from '../index/info.js';
 import type { Field, Schema } from '../index/schema.js';
 import { isSameWords } from '../index/schema.js';
+import { MAX_CURSORS } from '../query/query.js';
 import { DEFAULT_TEXT_OPTIONS } from '../text/analyzer.js';
-import { MAX_CURSORS } from './aggregate.js';
 import { NO_SEPARATOR } from './create.js';
 import { mapOf, type ReplyTree, writeTree } from './replies.js';
 

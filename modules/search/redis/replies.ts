@@ -2,14 +2,13 @@
 
 import type { ReplyWriter } from '../../module.js';
 import type { AggregatePlan } from '../aggregate/parser.js';
-import { shownValues } from '../aggregate/rows.js';
+import { shownValues, writeValue } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
-import { asText, type RowValue } from '../aggregate/values.js';
+import { asRoundedText, asText } from '../aggregate/values.js';
 import { listReply, type ReplyTarget } from '../query/list-reply.js';
 import type { SearchHit, SearchPlan, SearchResult } from '../query/search.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { type PendingReply, writeName } from '../syntax/replies.js';
-import { textOf } from './expressions.js';
 
 /** A number is an integer, and a `Map` is a map. */
 export type ReplyTree =
@@ -122,27 +121,23 @@ export function redisSearchReply(
   return resultsReply(target, total, hits, parts);
 }
 
-function writeValue(reply: ReplyWriter, value: RowValue): void {
-  if (value === undefined) return reply.nil();
-  if (typeof value !== 'object') return reply.latin1(textOf(value));
-  reply.array(value.length);
-  for (const one of value) writeValue(reply, one);
+function writeRow(reply: ReplyWriter, { columns }: AggregatePlan, row: AggregateRow): void {
+  const values = shownValues(columns, row);
+  reply.map(values.size);
+  for (const [name, value] of values) {
+    reply.latin1(name);
+    writeValue(reply, value, asRoundedText);
+  }
 }
 
 export function redisRowsReply(
   target: ReplyTarget,
-  { columns }: AggregatePlan,
+  plan: AggregatePlan,
   rows: readonly AggregateRow[],
 ): CpuSteps<PendingReply> {
-  const writeRow = (reply: ReplyWriter, row: AggregateRow) => {
-    const values = shownValues(columns, row);
-    reply.map(values.size);
-    for (const [name, value] of values) {
-      reply.latin1(name);
-      writeValue(reply, value);
-    }
-  };
-  return resultsReply(target, rows.length, rows, [['extra_attributes', writeRow]]);
+  return resultsReply(target, rows.length, rows, [
+    ['extra_attributes', (reply, row) => writeRow(reply, plan, row)],
+  ]);
 }
 
 /** @param figures - Those of valkey-ts' own profile. */

@@ -8,7 +8,7 @@ import type { FilterContext } from '../query/filter-parser.js';
 import { searchedFields, wordTest } from '../query/matcher.js';
 import type { QueryScope } from '../query/matches.js';
 import { parseSearch, type SearchPlan, sortField } from '../query/search.js';
-import { type ArgumentReader, failure } from '../syntax/arguments.js';
+import { type ArgumentReader, failure, unexpected } from '../syntax/arguments.js';
 import { RedisFilterParser } from './filter-parser.js';
 import { refuseOptions } from './left-out.js';
 import { RedisQueryOptions } from './query.js';
@@ -26,9 +26,8 @@ const MAX_CACHED_WORDS = 8192;
 const MAX_FILTERS = 1000;
 
 class SearchOptions extends RedisQueryOptions {
-  hasScores = false;
   highlight: Highlight | null = null;
-  private keys: TextSet<string> | null = null;
+
   /** FILTER and GEOFILTER, in the syntax of a query. */
   private readonly filters: string[] = [];
 
@@ -41,14 +40,15 @@ class SearchOptions extends RedisQueryOptions {
       'EXPANDER',
       'NOSTOPWORDS',
     ]);
-    if (words.accept('WITHSCORES')) this.hasScores = true;
-    else if (words.accept('HIGHLIGHT')) this.highlight = this.readHighlight(words);
-    else if (words.accept('INKEYS')) this.keys = new TextSet(words.take(words.count()));
+    if (words.accept('HIGHLIGHT')) this.highlight = this.readHighlight(words);
     else if (words.accept('INFIELDS')) this.inFields = this.readFields(words);
     else if (words.accept('FILTER')) this.readFilter(words, 2);
     else if (words.accept('GEOFILTER')) this.readFilter(words, 4);
-    // The count is always exact.
-    else if (!words.accept('WITHCOUNT') && !words.accept('WITHOUTCOUNT')) super.read(words);
+    else super.read(words);
+  }
+
+  override readCursor(): never {
+    throw unexpected('WITHCURSOR');
   }
 
   private readFields(words: ArgumentReader): string[] {
@@ -77,7 +77,6 @@ class SearchOptions extends RedisQueryOptions {
     const operands = [super.filterOf(text, context)];
     for (const filter of this.filters)
       operands.push(new RedisFilterParser(filter, context, 2, null).parse());
-    if (this.keys !== null) operands.push({ kind: 'keys', keys: this.keys });
     return operands.length === 1
       ? (operands[0] as QueryNode)
       : { kind: 'and', operands, proximity: null };
@@ -88,19 +87,17 @@ class SearchOptions extends RedisQueryOptions {
 export function parseRedisSearch(scope: QueryScope, given: readonly string[]): SearchPlan {
   const options = new SearchOptions(scope.index, scope.settings);
   const plan = parseSearch(scope, given, options);
-  const { hasScores, highlight, scorer, valueForm } = options;
-  const { count, query, sortBy } = plan;
-  const isRanked =
-    sortBy === null && query.knn === null && count > 0 && positiveTerms(query.filter).length > 0;
+  const { highlight, scorer } = options;
+  const { count, hasScores, query, sortBy } = plan;
   const { schema } = scope.index;
+  const scoresDiffer = positiveTerms(query.filter).length > 0 || schema.scoreField !== undefined;
+  const isRanked = sortBy === null && query.knn === null && count > 0 && scoresDiffer;
   const sorted =
     schema.keyType === 'HASH' && plan.returned === null ? sortField(schema, plan) : undefined;
   return {
     ...plan,
     query: { ...query, scorer: isRanked || hasScores ? scorer : null },
-    hasScores,
     hasStoredSortKeys: sorted !== undefined && !sorted.flags?.includes('SORTABLE'),
-    valueForm,
     decorate: highlight && highlighter(scope.index, query.filter, highlight),
   };
 }

@@ -153,6 +153,11 @@ export class ArgumentReader {
     return found;
   }
 
+  /** Consumes a count and so many words. */
+  counted(): ArgumentReader {
+    return new ArgumentReader(this.take(this.count(MAX_UINT32)));
+  }
+
   take(count: number): string[] {
     if (count > this.remaining) throw failure('Missing argument');
     this.at += count;

@@ -1,6 +1,6 @@
 /** Numbers as text, in documents, queries and replies. */
 import { parseHexadecimal } from '../../../protocol/bytes/doubles.js';
-import { trimBlanks } from './arguments.js';
+import { failure, trimBlanks } from './arguments.js';
 
 const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const INFINITY = /^[+-]?inf(inity)?$/i;
@@ -13,6 +13,16 @@ export function parseNumber(given: string): number {
   if (INFINITY.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
   return HEXADECIMAL.test(text) ? parseHexadecimal(text) : NaN;
 }
+
+/** @throws {Refusal} Unless the value of the option is a finite number from 0 on. */
+export function parseNonNegative(option: string, text: string): number {
+  const number = parseNumber(text);
+  if (number >= 0 && number < Infinity) return number;
+  throw failure(`${option} must be a non-negative number, got \`${text}\``);
+}
+
+/** The significant digits of scores and distances in replies. */
+export const SCORE_DIGITS = 12;
 
 /** The fewest digits that read back as the same double, in the notation of C's `%g`. */
 export function formatExactly(value: number): string {

@@ -16,6 +16,8 @@ export interface MatchingRules {
   readonly joinsFields: boolean;
   /** Whether each match of a JSON path is a vector of its own. */
   readonly hasVectorLists: boolean;
+  /** Whether VECTOR_RANGE yields the distance of a document that is beyond its radius, and matches an alternative. */
+  readonly yieldsFarDistances: boolean;
   /** Whether an invalid number, point or vector keeps the whole key out of the index. */
   readonly rejectsInvalidKeys: boolean;
   /** How the stages of FT.AGGREGATE see a JSON path with several matches. */
@@ -31,6 +33,7 @@ export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
     limitsExpansions: true,
     joinsFields: false,
     hasVectorLists: false,
+    yieldsFarDistances: false,
     rejectsInvalidKeys: false,
     rowValueForm: 'value',
   },
@@ -42,6 +45,7 @@ export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
     limitsExpansions: false,
     joinsFields: true,
     hasVectorLists: true,
+    yieldsFarDistances: true,
     rejectsInvalidKeys: true,
     rowValueForm: 'firstValue',
   },

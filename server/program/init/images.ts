@@ -17,6 +17,8 @@ const VALKEY_BUNDLE = /^valkey-(bundle|extensions?)$/;
 const MODULE_IMAGE = /^(redismod|rejson|redisjson|redisearch|rebloom|redistimeseries)$/;
 /** Redis Stack has no later version. */
 const LAST_STACK = '7.4';
+/** Its Search ranks all results, which the mode without a version does not. */
+const CURRENT_BUNDLE = 'valkey@9.2';
 
 /** Splits `registry:5000/owner/name:tag@digest`. */
 export function imageParts(image: string) {
@@ -31,7 +33,8 @@ export function serverImage(image: string): ServerImage | undefined {
   const version = /^v?(\d+(\.\d+)?)/.exec(tag)?.[1];
   if (STACK.test(name))
     return { ...nearest('redis', version ?? LAST_STACK), modules: BUILT_IN_MODULES };
-  if (VALKEY_BUNDLE.test(name)) return { ...nearest('valkey', version), modules: BUNDLE };
+  if (VALKEY_BUNDLE.test(name))
+    return { ...nearest('valkey', version, CURRENT_BUNDLE), modules: BUNDLE };
   if (MODULE_IMAGE.test(name)) return unknownVersion(name);
   if (!SERVER.test(name)) return undefined;
   if ((digest || tag.includes(UNKNOWN)) && !version) return unknownVersion(name);
@@ -45,13 +48,17 @@ export function unknownVersion(name: string): ServerImage {
 }
 
 /** A major version alone stands for its last minor version, as in a registry. */
-function nearest(product: Emulate, version: string | undefined): Omit<ServerImage, 'modules'> {
-  if (version === undefined) return { emulate: product };
+function nearest(
+  product: Emulate,
+  version: string | undefined,
+  newest = product,
+): Omit<ServerImage, 'modules'> {
+  if (version === undefined) return { emulate: newest };
   const known = RELEASED_VERSIONS.filter((value) => value.startsWith(`${product}@`));
   const wanted = `${product}@${version}`;
   const exact = known.findLast((value) => `${value}.`.startsWith(`${wanted}.`));
   if (exact !== undefined) return { emulate: exact };
   const emulate =
-    known.find((value) => value.localeCompare(wanted, 'en', { numeric: true }) > 0) ?? product;
+    known.find((value) => value.localeCompare(wanted, 'en', { numeric: true }) > 0) ?? newest;
   return { emulate, note: `version ${version} cannot be emulated, so ${emulate} is used` };
 }
