@@ -66,6 +66,7 @@ const LAYERS = [
   'modules/search/aggregate',
   'modules/search/rdb',
   'modules/search/redis',
+  'modules/search/hybrid',
   'modules/search/dialects',
   'modules/search/cluster',
   'modules/search',

@@ -134,15 +134,17 @@ const CURSOR = block('cursor', [
   ROW_COUNT,
   integer('milliseconds', { token: 'MAXIDLE', optional: true }),
 ]);
+const PARAMS = clause('PARAMS', COUNT, many(block('parameters', [text('name'), text('value')])));
+const TIMEOUT = integer('milliseconds', { token: 'TIMEOUT' });
 const SCORER = text('scorer', { token: 'SCORER' });
 
 /** The options that FT.SEARCH and FT.AGGREGATE share. */
 function queryOptions(mode: Emulated): ArgumentSpec[] {
   return [
-    clause('PARAMS', COUNT, many(block('parameters', [text('name'), text('value')]))),
+    PARAMS,
     ...words('VERBATIM', 'INORDER'),
     integer('slop', { token: 'SLOP' }),
-    integer('milliseconds', { token: 'TIMEOUT' }),
+    TIMEOUT,
     integer('dialect', { token: 'DIALECT' }),
     word('LOCALONLY'),
     ...SHARD_OPTIONS,
@@ -208,6 +210,55 @@ export function searchArgs(mode: Emulated): ArgumentSpec[] {
 
 export function aggregateArgs(mode: Emulated): ArgumentSpec[] {
   return [INDEX, QUERY, ...aggregateOptions(mode)];
+}
+
+export function hybridArgs(mode: Emulated): ArgumentSpec[] {
+  const valued = (type: typeof text, token: string) =>
+    type(token.toLowerCase().replaceAll('_', '-'), { token });
+  const counted = (token: string, ...options: ArgumentSpec[]) =>
+    clause(token, COUNT, block('options', options.map(optional)));
+  const alias = text('name', { token: 'YIELD_SCORE_AS', optional: true });
+  const fusion = (token: string, ...options: ArgumentSpec[]) =>
+    counted(token, ...options, valued(integer, 'WINDOW'), alias);
+  const knn = counted('KNN', valued(integer, 'K'), valued(integer, 'EF_RUNTIME'));
+  const range = counted('RANGE', valued(double, 'RADIUS'), valued(double, 'EPSILON'));
+  const filter = clause(
+    'FILTER',
+    COUNT,
+    block('condition', [QUERY, optional(choice('POLICY', 'ADHOC', 'BATCHES'))]),
+  );
+  const methods = [
+    fusion('RRF', valued(double, 'CONSTANT')),
+    fusion('LINEAR', block('weights', [valued(double, 'ALPHA'), valued(double, 'BETA')])),
+  ];
+  const isRedis = mode === 'redis';
+  if (!isRedis)
+    methods.push(
+      clause(
+        'FUNCTION',
+        COUNT,
+        block('options', [valued(text, 'EXPR'), optional(valued(integer, 'WINDOW')), alias]),
+      ),
+    );
+  return [
+    INDEX,
+    clause('SEARCH', QUERY, optional(SCORER), alias),
+    clause(
+      'VSIM',
+      text('vector-field'),
+      text('vector'),
+      optional(isRedis ? oneOf('method', [knn, range]) : knn),
+      optional(filter),
+      alias,
+    ),
+    ...[
+      oneOf('combine', methods, { token: 'COMBINE' }),
+      ...pipelineArgs(mode),
+      isRedis ? word('NOSORT') : CURSOR,
+      PARAMS,
+      TIMEOUT,
+    ].map(optional),
+  ];
 }
 
 export function profileArgs(mode: Emulated): ArgumentSpec[] {

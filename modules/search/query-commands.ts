@@ -4,16 +4,23 @@ import { wrongArity } from '../../protocol/refusals/common.js';
 import type { Call, ModuleCommandSpec, ReplyWriter, Steps, TimeLimit } from '../module.js';
 import { indexAt, READS, type SearchCommand, searchCommand, wordsFrom } from './access.js';
 import type { Gather } from './cluster/split-query.js';
-import { aggregateArgs, CURSOR_ARGS, profileArgs, searchArgs } from './command-args.js';
+import { aggregateArgs, CURSOR_ARGS, hybridArgs, profileArgs, searchArgs } from './command-args.js';
 import { type Page, pageReply } from './cursors.js';
 import type { IndexUse } from './dialects/dialect.js';
 import { checkAccess } from './index/rights.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
 import { type Query, readPageSize } from './query/query.js';
-import { type Asker, aggregateJob, type Outcome, type QueryJob, searchJob } from './query-jobs.js';
+import {
+  type Asker,
+  aggregateJob,
+  hybridJob,
+  type Outcome,
+  type QueryJob,
+  searchJob,
+} from './query-jobs.js';
 import type { SearchHost, SearchState } from './state.js';
-import { ArgumentReader, failure, MAX_UINT32, unexpected } from './syntax/arguments.js';
+import { ArgumentReader, failure, MAX_UINT32 } from './syntax/arguments.js';
 import { SEARCH_1_3 } from './syntax/edition.js';
 import type { PendingReply } from './syntax/replies.js';
 
@@ -120,6 +127,20 @@ const aggregate = searchCommand(
     ),
 );
 
+const hybrid = searchCommand(
+  {
+    name: 'FT.HYBRID',
+    ...QUERIES,
+    ...SEARCH_1_3,
+    redisSince: '8.4.0',
+    args: hybridArgs('valkey'),
+    redisArgs: hybridArgs('redis'),
+    summary: 'Fuses the results of a text query and a vector query into one ranking.',
+  },
+  (call, host, state) =>
+    answerQuery(call, host, state, (asker, scope) => hybridJob(asker, scope, wordsFrom(call, 2))),
+);
+
 /** The profile is short, so LIMITED leaves nothing out. */
 const profile = searchCommand(
   {
@@ -177,7 +198,7 @@ const cursor = searchCommand(
     checkAccess(host.callerOf(call), found.index.schema);
     const readCount = () => (found.isSnapshot ? readPageSize(words) : words.count(MAX_UINT32));
     const count = isRead && words.accept('COUNT') ? readCount() : 0;
-    if (words.remaining > 0) throw unexpected(words.next());
+    words.checkEnd();
     if (!isRead) {
       cursors.close(found);
       return call.reply.ok();
@@ -206,6 +227,7 @@ function explainer(
 export const QUERY_COMMANDS: readonly SearchCommand[] = [
   search,
   aggregate,
+  hybrid,
   cursor,
   profile,
   explainer({ name: 'FT.EXPLAIN', summary: 'Shows how a query is parsed.' }, (reply, lines) =>

@@ -1,10 +1,18 @@
 /** Parses the requests that run a query, and runs them on this server or on all shards. */
 import type { ReplyWriter, Steps } from '../module.js';
+import type { Pipeline } from './aggregate/pipeline.js';
 import { loadRows, rowsReply, writeValue } from './aggregate/rows.js';
 import type { AggregateRow } from './aggregate/stages.js';
 import { Aggregation, type RowPlan } from './aggregation.js';
-import { type Gather, gatherRows, gatherStatistics, splitSearch } from './cluster/split-query.js';
+import {
+  type Gather,
+  gatherRows,
+  gatherStatistics,
+  splitHybrid,
+  splitSearch,
+} from './cluster/split-query.js';
 import { pageReply } from './cursors.js';
+import { bestRows, fuse, type HybridPlan } from './hybrid/fusion.js';
 import { listReply, type ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
 import type { CursorOptions, Query } from './query/query.js';
@@ -124,6 +132,44 @@ export function aggregateJob(asker: Asker, scope: QueryScope, words: readonly st
       gather === null ? loadRows(where, plan, into) : gatherRows(gather, plan, heap, into),
     reply: (target, rows) => dialect.rowsReply(target, plan, rows),
   });
+}
+
+export function hybridJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
+  const { dialect } = asker.state;
+  const { clock } = scope.index.keyspace;
+  const startMs = clock.elapsedMs();
+  const plan = dialect.parseHybrid(scope, words);
+  return rowJob(asker, words, {
+    ...plan.rows,
+    query: plan.vector.query,
+    load: (where, gather, into) => loadFused(where, plan, gather, into),
+    reply: (target, rows, total) =>
+      dialect.hybridReply(target, plan.rows, rows, {
+        total,
+        elapsedMs: clock.elapsedMs() - startMs,
+      }),
+  });
+}
+
+function* loadFused(
+  scope: QueryScope,
+  plan: HybridPlan,
+  gather: Gather | null,
+  into: Pipeline,
+): Steps<void> {
+  const { rows, search, vector } = plan;
+  const relevant = yield* gather === null
+    ? bestRows(scope, search, rows)
+    : gather(
+        splitHybrid('HYBRID_SEARCH', plan),
+        yield* gatherStatistics(gather, 'HYBRID_STATISTICS', search.query),
+      );
+  const near = yield* gather === null
+    ? bestRows(scope, vector, rows)
+    : gather(splitHybrid('HYBRID_VSIM', plan));
+  const fused = yield* fuse(plan, relevant.hits, near.hits);
+  into.matchCount = fused.length;
+  yield* into.add(fused);
 }
 
 function rowJob(asker: Asker, words: readonly string[], plan: RowPlan): QueryJob {

@@ -15,7 +15,6 @@ import {
   failure,
   MAX_UINT32,
   optionValue,
-  unexpected,
   upperAscii,
 } from '../syntax/arguments.js';
 import type { Edition } from '../syntax/edition.js';
@@ -354,12 +353,17 @@ export class AggregateParser implements ExpressionContext {
     const start = REDUCERS.get(name)?.start ?? NEWER_REDUCERS.get(name)?.(words, this);
     if (start === undefined)
       throw failure(`ERR The reducer \`${name}\` is not supported by valkey-ts`);
-    if (words.remaining > 0) throw unexpected(words.next());
+    words.checkEnd();
     return { reducer: { start }, argument };
   }
 
-  /** GLIDE's guides name a field without its `@` here. */
+  /** An argument of a reducer. */
   operand(text: string): Expression {
+    return this.expressionOrName(text);
+  }
+
+  /** GLIDE's guides name a field without its `@`. */
+  protected expressionOrName(text: string): Expression {
     return this.expression(/^[a-z_]\w*$/i.test(text) ? `@${text}` : text);
   }
 }

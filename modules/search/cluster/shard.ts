@@ -23,6 +23,7 @@ import {
   type SplitKind,
   type SplitQuery,
   splitAggregate,
+  splitHybrid,
   splitSearch,
   splitStatistics,
   splitTagValues,
@@ -62,7 +63,7 @@ export function* answerAboutIndex(
   const { isProfiled, kind, share, words } = message;
   if (!share.slots.every(([first, last]) => first >= 0 && last < SLOT_COUNT)) throw INVALID_SHARE;
   const { alwaysRanks, emulate = 'valkey', statistics } = message;
-  allow(isProfiled ? 'ft.profile' : `ft.${kind.replace('_STATISTICS', '').toLowerCase()}`, 'read');
+  allow(isProfiled ? 'ft.profile' : `ft.${kind.replace(/_.*/, '').toLowerCase()}`, 'read');
   const scope = parts.kept.scopeFor(
     cluster.state,
     { index, settings: host.settings, alwaysRanks, ...(statistics && { statistics }) },
@@ -97,6 +98,11 @@ function splitOf(
       return splitStatistics(kind, dialect.parseSearch(scope, words).query);
     case 'AGGREGATE_STATISTICS':
       return splitStatistics(kind, dialect.parseAggregate(scope, words).query);
+    case 'HYBRID_STATISTICS':
+      return splitStatistics(kind, dialect.parseHybrid(scope, words).search.query);
+    case 'HYBRID_SEARCH':
+    case 'HYBRID_VSIM':
+      return splitHybrid(kind, dialect.parseHybrid(scope, words));
     case 'TAGVALS':
       return splitTagValues(scope, words[0] ?? '');
   }

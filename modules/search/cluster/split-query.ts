@@ -9,12 +9,15 @@ import { Pipeline } from '../aggregate/pipeline.js';
 import { loadRows } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import type { RowValue } from '../aggregate/values.js';
+import { bestRows, type HybridPlan, type RankedRow } from '../hybrid/fusion.js';
 import { QueryEvaluator } from '../query/evaluation.js';
 import { positiveTerms } from '../query/filter.js';
 import type { QueryScope } from '../query/matches.js';
 import type { Query } from '../query/query.js';
 import {
+  type HitSelection,
   hitOrder,
+  type Ranked,
   runSearch,
   type SearchHit,
   type SearchPlan,
@@ -32,7 +35,11 @@ export interface ShardResult<Item> {
   readonly items: readonly Item[];
 }
 
-export type SplitKind = 'TAGVALS' | `${'SEARCH' | 'AGGREGATE'}${'' | '_STATISTICS'}`;
+/** It begins with the name of the command. */
+export type SplitKind =
+  | 'TAGVALS'
+  | `${'SEARCH' | 'AGGREGATE'}${'' | '_STATISTICS'}`
+  | `HYBRID_${'STATISTICS' | 'SEARCH' | 'VSIM'}`;
 
 /** Converts items to and from what JSON can hold. */
 interface Packing<Item> {
@@ -75,40 +82,74 @@ function unpackValue(packed: PackedValue): RowValue {
 
 const unpackNumber = (packed: PackedValue) => unpackValue(packed) as number | undefined;
 
-/** A shard sends its hits up to the end of LIMIT. If neighbors are reordered, it sends all: the nearest are not yet known. */
+const HIT_PACKING: Packing<SearchHit> = {
+  pack: ({ distance, fields, key, score, sortKey, sortValue }): PackedHit => [
+    key,
+    packValue(distance),
+    packValue(sortValue),
+    sortKey,
+    fields,
+    packValue(score),
+  ],
+  unpack(packed) {
+    const [key, distance, sortValue, sortKey, fields, score] = packed as PackedHit;
+    return {
+      key,
+      distance: unpackNumber(distance),
+      sortValue: unpackValue(sortValue) as SearchHit['sortValue'],
+      score: unpackNumber(score),
+      sortKey,
+      fields,
+    };
+  },
+};
+
 export function splitSearch(plan: SearchPlan): SplitQuery<SearchHit, SearchResult> {
+  return splitHits('SEARCH', plan, runSearch, HIT_PACKING);
+}
+
+const RANKED_ROW_PACKING: Packing<RankedRow> = {
+  pack: (row) => [packAggregateItem(row), packValue(row.score), packValue(row.sortValue)],
+  unpack(packed) {
+    const [row, score, sortValue] = packed as [PackedRow, PackedValue, PackedValue];
+    return {
+      ...(unpackAggregateItem(row) as AggregateRow),
+      score: unpackNumber(score),
+      sortValue: unpackNumber(sortValue),
+    };
+  },
+};
+
+/** One of the two queries of FT.HYBRID. */
+export function splitHybrid(
+  kind: 'HYBRID_SEARCH' | 'HYBRID_VSIM',
+  { rows, search, vector }: HybridPlan,
+): SplitQuery<RankedRow, SearchResult<RankedRow>> {
+  const select = (scope: QueryScope, selection: HitSelection) => bestRows(scope, selection, rows);
+  return splitHits(kind, kind === 'HYBRID_SEARCH' ? search : vector, select, RANKED_ROW_PACKING);
+}
+
+/** A shard sends its hits up to the end of LIMIT. If neighbors are reordered, it sends all: the nearest are not yet known. */
+function splitHits<Plan extends HitSelection, Hit extends Ranked>(
+  kind: SplitKind,
+  plan: Plan,
+  select: (scope: QueryScope, plan: Plan) => CpuSteps<SearchResult<Hit>>,
+  packing: Packing<Hit>,
+): SplitQuery<Hit, SearchResult<Hit>> {
   const { count, first, query, sortBy } = plan;
   const { knn } = query;
   const end = count === 0 ? 0 : first + count;
   const isReordered = sortBy !== null || query.scorer?.hasValkeyOrder;
   const sent = knn !== null && isReordered && count > 0 ? knn.k : end;
   return {
-    kind: 'SEARCH',
+    kind,
     query,
 
     *run(scope) {
-      const { hits, total } = yield* runSearch(scope, { ...plan, first: 0, count: sent });
+      const { hits, total } = yield* select(scope, { ...plan, first: 0, count: sent });
       return { total, items: hits };
     },
-    pack: ({ distance, fields, key, score, sortKey, sortValue }): PackedHit => [
-      key,
-      packValue(distance),
-      packValue(sortValue),
-      sortKey,
-      fields,
-      packValue(score),
-    ],
-    unpack(packed) {
-      const [key, distance, sortValue, sortKey, fields, score] = packed as PackedHit;
-      return {
-        key,
-        distance: unpackNumber(distance),
-        sortValue: unpackValue(sortValue) as SearchHit['sortValue'],
-        score: unpackNumber(score),
-        sortKey,
-        fields,
-      };
-    },
+    ...packing,
     *merge(parts) {
       const matches = totalOf(parts);
       let hits = joined(parts);
@@ -290,7 +331,7 @@ function joined<Item>(parts: readonly ShardResult<Item>[]): Item[] {
 }
 
 /** Equally near ones by key, as `hitOrder` has them. */
-function byDistance(a: SearchHit | AggregateRow, b: SearchHit | AggregateRow): number {
+function byDistance(a: Ranked | AggregateRow, b: Ranked | AggregateRow): number {
   const order = (a.distance ?? 0) - (b.distance ?? 0) || a.key.length - b.key.length;
   return order || Number(a.key > b.key) - Number(a.key < b.key);
 }

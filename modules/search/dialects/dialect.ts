@@ -8,6 +8,8 @@ import type { Database, Emulated, ReplyWriter } from '../../module.js';
 import { type AggregatePlan, parseAggregate } from '../aggregate/parser.js';
 import { rowsReply, rowWriter } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
+import type { HybridPlan } from '../hybrid/fusion.js';
+import { parseRedisHybrid, parseValkeyHybrid } from '../hybrid/parser.js';
 import { type CreateGrammar, VALKEY_GRAMMAR } from '../index/create.js';
 import { type IndexCounts, infoForNodeRedis4, infoOf } from '../index/info.js';
 import { indexExists } from '../index/registry.js';
@@ -20,7 +22,12 @@ import { parseSearch, type SearchPlan, type SearchResult, searchReply } from '..
 import { RedisAggregateParser } from '../redis/aggregate.js';
 import { REDIS_GRAMMAR } from '../redis/create.js';
 import { writeRedisInfo } from '../redis/info.js';
-import { redisProfileReply, redisRowsReply, redisSearchReply } from '../redis/replies.js';
+import {
+  redisHybridReply,
+  redisProfileReply,
+  redisRowsReply,
+  redisSearchReply,
+} from '../redis/replies.js';
 import { parseRedisSearch } from '../redis/search.js';
 import type { CpuSteps } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
@@ -40,12 +47,14 @@ export interface Dialect {
   /** @param words - Those after the name of the index. */
   parseSearch(scope: QueryScope, words: readonly string[]): SearchPlan;
   parseAggregate(scope: QueryScope, words: readonly string[]): AggregatePlan;
+  parseHybrid(scope: QueryScope, words: readonly string[]): HybridPlan;
   searchReply(target: ReplyTarget, plan: SearchPlan, result: SearchResult): CpuSteps<PendingReply>;
   rowsReply(
     target: ReplyTarget,
     plan: AggregatePlan,
     rows: readonly AggregateRow[],
   ): CpuSteps<PendingReply>;
+  readonly hybridReply: typeof redisHybridReply;
   profileReply(results: PendingReply, figures: Readonly<Record<string, number>>): PendingReply;
   explain(query: Query): string[];
   /** Whether FT.INFO on a node counts the documents of the whole cluster. */
@@ -62,12 +71,17 @@ export type IndexUse = 'definition' | 'query' | 'explanation';
 /** node-redis 4 reports the version of its package `@redis/client`, and may add a tag to its name. */
 const NODE_REDIS_4 = /^node-redis\S* 1\./;
 
+const valkeyRowsReply: Dialect['rowsReply'] = (target, plan, rows) =>
+  rowsReply(target, rows, rowWriter(plan));
+
 const VALKEY: Dialect = {
   grammar: VALKEY_GRAMMAR,
   parseSearch,
   parseAggregate,
+  parseHybrid: parseValkeyHybrid,
   searchReply: ({ keyspace }, plan, result) => searchReply(keyspace, plan, result),
-  rowsReply: (target, plan, rows) => rowsReply(target, rows, rowWriter(plan)),
+  rowsReply: valkeyRowsReply,
+  hybridReply: valkeyRowsReply,
   profileReply: (results, figures) => (reply) => {
     reply.array(2);
     results(reply);
@@ -95,8 +109,10 @@ const REDIS: Dialect = {
   grammar: REDIS_GRAMMAR,
   parseSearch: parseRedisSearch,
   parseAggregate: (scope, words) => new RedisAggregateParser(scope, words).parse(),
+  parseHybrid: parseRedisHybrid,
   searchReply: redisSearchReply,
   rowsReply: redisRowsReply,
+  hybridReply: redisHybridReply,
   profileReply: redisProfileReply,
   explain: (query) => explain(query, '<WILDCARD>'),
   sumsShards: true,

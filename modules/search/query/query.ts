@@ -91,7 +91,7 @@ export class QueryOptions {
       schema: index.schema,
       settings,
       edition: index.edition,
-      resolve: (word) => this.valueOf(word),
+      resolve: (word) => this.resolve(word),
     };
   }
 
@@ -265,7 +265,7 @@ export class QueryOptions {
   }
 
   /** A word of a vector clause, or the parameter that it names. */
-  private valueOf(word: string): string {
+  protected resolve(word: string): string {
     if (!word.startsWith('$')) return word;
     const value = this.parameters.get(word.slice(1));
     if (value === undefined) throw failure(`Parameter ${word.slice(1)} not found.`);

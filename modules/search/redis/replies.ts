@@ -140,6 +140,38 @@ export function redisRowsReply(
   ]);
 }
 
+interface HybridSummary {
+  /** The number of fused rows, before the stages. */
+  readonly total: number;
+  readonly elapsedMs: number;
+}
+
+export function* redisHybridReply(
+  { keyspace, resp }: ReplyTarget,
+  plan: AggregatePlan,
+  rows: readonly AggregateRow[],
+  { elapsedMs, total }: HybridSummary,
+): CpuSteps<PendingReply> {
+  const writeRows = yield* listReply(
+    keyspace,
+    rows,
+    (reply, row) => writeRow(reply, plan, row),
+    resp,
+  );
+  return (reply) => {
+    reply.map(4);
+    reply.simple('total_results');
+    reply.integer(total);
+    reply.simple('results');
+    reply.array(rows.length);
+    writeRows(reply);
+    reply.simple('warnings');
+    reply.array(0);
+    reply.simple('execution_time');
+    reply.double(elapsedMs);
+  };
+}
+
 /** @param figures - Those of valkey-ts' own profile. */
 export function redisProfileReply(
   results: PendingReply,

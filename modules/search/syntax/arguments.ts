@@ -153,6 +153,11 @@ export class ArgumentReader {
     return found;
   }
 
+  /** @throws {Refusal} When a word is left. */
+  checkEnd(): void {
+    if (this.remaining > 0) throw unexpected(this.next());
+  }
+
   /** Consumes a count and so many words. */
   counted(): ArgumentReader {
     return new ArgumentReader(this.take(this.count(MAX_UINT32)));
