@@ -221,7 +221,11 @@ export function hybridArgs(mode: Emulated): ArgumentSpec[] {
   const fusion = (token: string, ...options: ArgumentSpec[]) =>
     counted(token, ...options, valued(integer, 'WINDOW'), alias);
   const knn = counted('KNN', valued(integer, 'K'), valued(integer, 'EF_RUNTIME'));
-  const range = counted('RANGE', valued(double, 'RADIUS'), valued(double, 'EPSILON'));
+  const range = clause(
+    'RANGE',
+    COUNT,
+    block('options', [valued(double, 'RADIUS'), optional(valued(double, 'EPSILON'))]),
+  );
   const filter = clause(
     'FILTER',
     COUNT,

@@ -156,9 +156,13 @@ function compareRanks(
   return compareValues(a.sortValue, b.sortValue) * (isDescending ? -1 : 1);
 }
 
+function hasBytewiseTies({ query, sortBy }: HitSelection): boolean {
+  return query.scorer?.hasValkeyOrder === true && sortBy === null;
+}
+
 /** Hits of equal rank are ordered by key. `k9` precedes `k10`, unless valkey-search's scorer has ranked them. */
 export function hitOrder(plan: HitSelection): (a: Ranked, b: Ranked) => number {
-  const isBytewise = plan.query.scorer?.hasValkeyOrder && plan.sortBy === null;
+  const isBytewise = hasBytewiseTies(plan);
   return (a, b) =>
     compareRanks(plan, a, b) ||
     (isBytewise ? 0 : a.key.length - b.key.length) ||
@@ -223,14 +227,18 @@ function* page(index: SearchIndex, plan: HitSelection, matches: Matches): CpuSte
     return candidates;
   }
   const sortValueOf = sortValueReader(index, plan, matches);
+  const isBytewise = hasBytewiseTies(plan);
   const top = new TopK<Candidate>(first + count, hitOrder(plan));
   yield* matches.visit((document, distance) => {
     const sortValue = sortValueOf(document, distance);
     const score = matches.scoreOf(document);
     const { last } = top;
     // Most matches are ruled out before their keys are needed.
-    if (last !== undefined && compareRanks(plan, { distance, sortValue, score }, last) > 0)
-      return true;
+    if (last !== undefined) {
+      let order = compareRanks(plan, { distance, sortValue, score }, last);
+      if (order === 0 && isBytewise) order = documents.compareKey(document, last.key);
+      if (order > 0) return true;
+    }
     budget.spend(Cost.document);
     top.offer({ document, key: documents.keyOf(document), distance, sortValue, score });
     return true;

@@ -70,7 +70,8 @@ export function* corpusStatistics(
   }
   const documentFrequencies: number[] = [];
   const parts = new TextMap<string, number>();
-  for (const node of positiveNodes(filter)) {
+  const hasText = index.textIndex.fields.length > 0;
+  for (const node of hasText ? positiveNodes(filter) : []) {
     if (scorer?.scoresWords && isScored(node)) {
       for (const part of yield* countedParts(evaluator, node, isShard))
         if (!parts.has(part.name)) parts.set(part.name, yield* documentsWith(evaluator, part, own));

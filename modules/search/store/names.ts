@@ -57,6 +57,18 @@ export function entryNamed(database: Database, block: Ref): Ref {
   );
 }
 
+/** Compares a block's name with another in byte order, without making a string of it. */
+export function compareName(arena: Arena, block: Ref, other: string): number {
+  const bytes = arena.bytes[block >>> 16] as Uint8Array;
+  const start = startOf(block);
+  const length = lengthOf(arena, block);
+  for (let i = 0; i < length && i < other.length; i++) {
+    const order = (bytes[start + i] as number) - other.charCodeAt(i);
+    if (order !== 0) return order;
+  }
+  return length - other.length;
+}
+
 export function newName(arena: Arena, name: string): Ref {
   const block = arena.allocate(LAYOUT.keyOffset + name.length);
   const words = wordsOf(arena, block);
@@ -139,16 +151,7 @@ export class TermList extends RecordList {
   }
 
   protected compareAt(words: Int32Array, at: number): number {
-    const { arena, sought } = this;
-    const block = (words[at] as number) >>> 0;
-    const bytes = arena.bytes[block >>> 16] as Uint8Array;
-    const start = startOf(block);
-    const length = lengthOf(arena, block);
-    for (let i = 0; i < length && i < sought.length; i++) {
-      const order = (bytes[start + i] as number) - sought.charCodeAt(i);
-      if (order !== 0) return order;
-    }
-    return length - sought.length;
+    return compareName(this.arena, (words[at] as number) >>> 0, this.sought);
   }
 
   private seek(name: string): boolean {
