@@ -34,7 +34,7 @@ import { rest } from './rest.js';
 import { restart } from './restart.js';
 import { saveLoad } from './save-load.js';
 import { SCRIPT_ROWS, scripts } from './scripts.js';
-import { searchText, searchVectors } from './search.js';
+import { searchHybrid, searchText, searchVectors } from './search.js';
 import { searchPeers } from './search-peers.js';
 import { startUp } from './start-up.js';
 import { suite } from './suite.js';
@@ -82,6 +82,7 @@ const BENCHMARKS = {
   modules,
   rest,
   'search-vectors': searchVectors,
+  'search-hybrid': searchHybrid,
   'search-text': searchText,
   'search-peers': searchPeers,
 } as const;

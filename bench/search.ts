@@ -131,6 +131,54 @@ async function textRows(session: Session, count: number): Promise<Row[]> {
   ];
 }
 
+/** The parts return what FT.HYBRID fuses by default: the 20 best matches and the 10 nearest neighbors, with scores. */
+async function hybridRows(session: Session, count: number): Promise<Row[]> {
+  const draw = clusteredVectors(count);
+  const field = `v VECTOR HNSW 6 TYPE FLOAT32 DIM ${DIMENSIONS} DISTANCE_METRIC L2`.split(' ');
+  await session.call('FT.CREATE', 'i', 'SCHEMA', ...SCHEMA, ...field);
+  await session.pipeline(documents(count).map((write) => [...write, 'v', draw()]));
+  const vectors = Array.from({ length: QUERIES }, draw);
+  const vector = (i: number) => ['PARAMS', '2', 'q', vectors[i % QUERIES] as Buffer];
+  const near = await session.query((i) => [
+    'FT.SEARCH',
+    'i',
+    `*=>[KNN ${NEIGHBORS} @v $q AS d]`,
+    'RETURN',
+    '1',
+    'd',
+    ...vector(i),
+  ]);
+  const rows: Row[] = [['KNN', near, 0]];
+  const texts = {
+    'a word': word,
+    'a word or a tag': (i: number) => `${word(i)} | @tag:{tag${i % 10}}`,
+  };
+  for (const [name, text] of Object.entries(texts)) {
+    const ranked = await session.query((i) => [
+      'FT.SEARCH',
+      'i',
+      text(i),
+      ...'WITHSCORES NOCONTENT LIMIT 0 20'.split(' '),
+    ]);
+    const fused = await session.query((i) => [
+      'FT.HYBRID',
+      'i',
+      'SEARCH',
+      text(i),
+      'VSIM',
+      '@v',
+      '$q',
+      ...vector(i),
+    ]);
+    rows.push(
+      [`${name}: ranked`, ranked, 0],
+      [`${name}: hybrid`, fused, 0],
+      ['hybrid / parts (aim 1.3)', fused / (ranked + near), 2],
+    );
+  }
+  return rows;
+}
+
 /** Only for a watched server. The first backfill warms it up. */
 async function stallRows(session: Session, count: number): Promise<Row[]> {
   await session.pipeline(documents(count));
@@ -169,4 +217,9 @@ export async function searchText(): Promise<void> {
       [],
     );
   }
+}
+
+export async function searchHybrid(): Promise<void> {
+  title('Search, FT.HYBRID on 20,000 hashes: CPU µs');
+  await compare((session) => hybridRows(session, 20_000));
 }

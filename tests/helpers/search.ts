@@ -46,3 +46,26 @@ export function wordsOf(line: string): string[] {
 export function floats(...numbers: number[]): Buffer {
   return Buffer.from(Float32Array.from(numbers).buffer);
 }
+
+/** As `wordsOf`. A word such as `<1,2>` becomes a vector of 32-bit floats. */
+export function requestOf(line: string): (string | Buffer)[] {
+  return wordsOf(line).map((word) =>
+    /^<.+>$/.test(word) ? floats(...word.slice(1, -1).split(',').map(Number)) : word,
+  );
+}
+
+/** A server that has run some requests. `run` takes more, in the notation of `requestOf`, and returns the last reply. */
+export async function startAfter(t: Test, lines: readonly string[], options = {}) {
+  const started = await startWithSearch(t, options);
+  const run = async (...more: string[]) => {
+    let last: unknown;
+    for (const line of more) last = await started.call(...requestOf(line));
+    return last;
+  };
+  await run(...lines);
+  return { ...started, run };
+}
+
+export function vectorField(type = 'FLOAT32', metric = 'L2', dimensions = 2): string {
+  return `VECTOR FLAT 6 TYPE ${type} DIM ${dimensions} DISTANCE_METRIC ${metric}`;
+}

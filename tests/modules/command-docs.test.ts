@@ -24,6 +24,9 @@ const SETUPS: Readonly<Record<string, readonly string[]>> = {
   TDIGEST: ['TDIGEST.CREATE k', 'TDIGEST.CREATE j'],
   TS: ['TS.CREATE k LABELS a b', 'TS.CREATE j'],
   FT: ['FT.CREATE i SCHEMA n NUMERIC t TEXT g TAG', 'FT.ALIASADD a i'],
+  'FT.HYBRID': [
+    'FT.CREATE i SCHEMA n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2',
+  ],
   'FT.ALIASADD': ['FT.CREATE i SCHEMA n NUMERIC'],
 };
 /** Commands that need their key or index to be missing. */
@@ -34,8 +37,8 @@ const AFTER_PARSING = [
   /^[BC]F\.LOADCHUNK .*Bad data format/,
   /^TS\.DELETERULE .*rule does not exist/,
   /^FT\.INFO .*not valid in this configuration/,
-  /^FT\.CURSOR .*Cursor not found/,
-  /PARAMS .*Parameter `a` not used/,
+  /^FT\.CURSOR .*Cursor (not found|does not exist)/,
+  /PARAMS .*Parameter `[as]` not used/,
 ];
 
 /** Values by name or type. A name can be qualified with the command or keyword that precedes it. */
@@ -45,8 +48,9 @@ const VALUES: Readonly<Record<string, string>> = {
   ...{ capacity: '100', 'high-quantile': '1' },
   ...{ bytes: '48', from: '0', to: '9', aggregators: 'min,max', filter: 'a=b' },
   ...{ index: 'i', query: '@n:[0 1]', field: 'n', score: '1', links: '2', dialect: '2' },
-  ...{ matcher: 'dm:en', scorer: 'TFIDF', min: '0', max: '1', expression: '@n', condition: '@n' },
+  ...{ matcher: 'dm:en', scorer: 'BM25STD', min: '0', max: '1', expression: '@n', condition: '@n' },
   ...{ function: 'SUM', argument: '@n', 'GROUPBY field': '@n', 'GEOFILTER field': 'p' },
+  ...{ 'vector-field': '@v', vector: '$q', expr: '1', 'SEARCH name': 's', 'VSIM name': 'd' },
   ...{ weight: '1', 'FT.ALTER field': 'x', 'FT.TAGVALS field': 'g' },
   ...{ 'JSON.ARRINSERT index': '0', 'JSON.ARRPOP index': '0' },
 };
@@ -89,7 +93,10 @@ for (const emulate of ['valkey', 'redis']) {
         : (SETUPS[words[0]] ?? SETUPS[words[0].split('.')[0]]);
       for (const line of setup) await call(...line.split(' '));
       if (words.includes('GEOFILTER')) await call('FT.ALTER', 'i', 'SCHEMA', 'ADD', 'p', 'GEO');
-      return call(...words).then(
+      // After VSIM, a FILTER would not be a stage.
+      const vector = words[0] === 'FT.HYBRID' ? ['PARAMS', '2', 'q', 'abcd'] : [];
+      const at = words.slice(-3).join(' ') === '$q FILTER @n' ? -2 : words.length;
+      return call(...words.toSpliced(at, 0, ...vector)).then(
         () => null,
         ({ message }) => message,
       );

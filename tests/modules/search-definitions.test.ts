@@ -55,6 +55,19 @@ slowTest('all nodes of a cluster have the same definitions, also after a restart
   t.strictSame(definitionsAt(nodes[1]), definitionsAt(nodes[0]));
 });
 
+t.test("the options of Search 1.3 have valkey-search's field numbers", async (t) => {
+  const words =
+    'i SCORE 0.5 SCORE_FIELD s FILTER @n SCHEMA v VECTOR FLAT 6 TYPE BFLOAT16 DIM 2 DISTANCE_METRIC L2';
+  const text = schemaMessage({
+    schema: parseStoredDefinition(words.split(' ')),
+    database: 0,
+    aliases: [],
+  });
+  for (const field of ['\x2d\0\0\0\x3f', '\x72\x01s', '\x7a\x02@n']) t.ok(text.includes(field));
+  t.equal(new ProtobufMessage(text).message(6).message(3).message(1).integer(4), 3);
+  t.throws(() => readSchema(new ProtobufMessage(`${text}\x20\x02`)), /language other than English/);
+});
+
 const FIXTURES = new URL('../../../tests/fixtures/releases/642347eb/search', import.meta.url);
 
 for (const [form, config] of Object.entries({

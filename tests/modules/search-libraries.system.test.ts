@@ -241,3 +241,29 @@ test("LangGraph's store", async (t, url) => {
   t.equal(await store.get(['docs'], 'note-1'), null);
   await store.close();
 });
+
+for (const [version, redis] of Object.entries({ 5: redis5, 6: redis6 })) {
+  testWithClient(`ft.hybrid of node-redis ${version}`, redis, async (t, client) => {
+    const vector = (x) => Buffer.from(Float64Array.of(x).buffer);
+    await client.ft.create('i', {
+      body: 'TEXT',
+      v: { type: 'VECTOR', ALGORITHM: 'HNSW', TYPE: 'FLOAT64', DIM: 1, DISTANCE_METRIC: 'L2' },
+    });
+    await client.hSet('a', { body: 'cup', v: vector(0) });
+    await client.hSet('b', { body: 'pot', v: vector(1) });
+    const { executionTime, results, ...summary } = await client.ft.hybrid('i', {
+      SEARCH: { query: '$word', SCORER: 'DISMAX' },
+      VSIM: { field: '@v', vector: '$q', method: { type: 'KNN', K: 2 }, YIELD_SCORE_AS: 'near' },
+      COMBINE: { method: { type: 'LINEAR', ALPHA: 2, BETA: 1 }, YIELD_SCORE_AS: 'both' },
+      LOAD: ['@body'],
+      LIMIT: { offset: 0, count: 1 },
+      PARAMS: { q: vector(0), word: 'pot' },
+    });
+    t.strictSame(
+      results.map((row) => ({ ...row })),
+      [{ both: '2.5', near: '0.5', body: 'pot' }],
+    );
+    t.strictSame(summary, { totalResults: 2, warnings: [] });
+    t.ok(executionTime > 0);
+  });
+}

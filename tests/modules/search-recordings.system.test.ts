@@ -34,6 +34,7 @@ interface Exception {
 const EXCEPTIONS: readonly Exception[] = [
   { reason: 'the query *', request: /^FT.\w+ i \(?\*\)?( L|$)/, steps: 4 },
   { reason: 'DD', request: /^FT.DROPINDEX (\S+ DD|\xc3\xa9 x( DD)?)$/, steps: 3 },
+  { reason: 'the error names the range of Search 1.3', request: /^FT.CREATE i SCORE 2/, steps: 1 },
   { reason: 'more commands', request: /^FT.(ALIASADD|EXPLAIN|PROFILE)/, steps: 3 },
   { reason: 'summaries and arguments', request: /^COMMAND DOCS/, steps: 1 },
   { reason: 'no FT.INTERNAL_UPDATE', request: /^COMMAND INFO .*internal_update/, steps: 1 },
@@ -125,7 +126,9 @@ function comparable([name, ...words]: string[], reply: string, isSet: boolean) {
 
 for (const resp of [2, 3]) {
   t.test(`the replies in RESP${resp} are the recorded ones`, async (t) => {
-    const client = new ExactClient((await startWithSearch(t, { config })).server);
+    const client = new ExactClient(
+      (await startWithSearch(t, { config, emulate: 'valkey@9.1' })).server,
+    );
     const excused = new Map(EXCEPTIONS.map(({ reason }) => [reason, 0]));
     const differences: object[] = [];
     let agreeing = 0;
@@ -168,6 +171,23 @@ for (const resp of [2, 3]) {
     t.ok(agreeing > 4450, `${agreeing} steps agree`);
   });
 }
+
+t.test(
+  'the default mode gives the answers of valkey@9.1, unless scores are requested',
+  async (t) => {
+    const start = async (emulate) =>
+      new ExactClient((await startWithSearch(t, { emulate })).server);
+    const [older, newest] = [await start('valkey@9.1'), await start('valkey')];
+    const differences = [];
+    for (const [request] of CASES.flatMap(({ steps = [] }) => [[['FLUSHALL']], ...steps])) {
+      const reply = older.ask(...request);
+      if (reply.startsWith('-') || request.includes('ADDSCORES')) continue;
+      if (newest.ask(...request) !== reply && /^FT.(SEARCH|AGGREGATE|INFO)/.test(request[0]))
+        differences.push(request);
+    }
+    t.strictSame(differences, []);
+  },
+);
 
 t.test('keyspace events and propagated requests are the recorded ones', async (t) => {
   const { server } = await startWithSearch(t, { config: { 'notify-keyspace-events': 'KEA' } });

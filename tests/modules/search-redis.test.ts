@@ -123,7 +123,7 @@ t.test('errors have the texts that libraries match, or name what is left out', a
     'FT.AGGREGATE i * GROUPBY 1 @kind FILTER @price': /`price` not loaded/,
     [`FT.SEARCH i ${'('.repeat(990)}`]: /too complex/,
     'FT.SEARCH i rain"coat DIALECT 2': /Missing closing quote/,
-    'FT.HYBRID i': /FT.HYBRID is not supported by valkey-ts/,
+    'FT.SUGADD i': /FT.SUGADD is not supported by valkey-ts/,
     'FT.CREATE x SCHEMA a GEOSHAPE': /GEOSHAPE is not supported by/,
     'FT.CREATE x LANGUAGE german SCHEMA a TEXT': /`german` is not supported by/,
     'FT.SEARCH i * SUMMARIZE': /SUMMARIZE is not supported by/,

@@ -18,6 +18,8 @@ const SEARCH_OPTIONS = [
   'SORTBY a',
   'RETURN 4 t AS u $..a',
   'WITHSORTKEYS',
+  'WITHSCORES',
+  'WITHCURSOR COUNT 1',
 ];
 const STAGES = ['LOAD *', 'LOAD 2 @a __key', 'GROUPBY 2 @t @n REDUCE STDDEV 1 @n REDUCE COUNT 0'];
 /** Under `emulate redis` these reach its parsers. */
@@ -49,6 +51,14 @@ const REDIS_STAGES = [
   'APPLY format("%s",geodistance(@n,@t)) AS f',
   'APPLY split(@t) AS s APPLY matched_terms() AS m GROUPBY 2 @s @m REDUCE TOLIST 1 s AS n',
   'WITHCURSOR COUNT 1',
+];
+const HYBRID_CLAUSES = [
+  'KNN 2 K 3',
+  'RANGE 2 RADIUS 9',
+  'FILTER 3 @t:{red} POLICY ADHOC',
+  'YIELD_SCORE_AS d',
+  'COMBINE LINEAR 2 WINDOW 2',
+  'COMBINE FUNCTION 2 EXPR 1/@__arm0_score',
 ];
 const JSON_SCHEMA =
   'ON JSON SCHEMA $..a AS a TEXT $.b AS b TEXT $[*] AS t TAG $.n AS n NUMERIC'.split(' ');
@@ -87,6 +97,19 @@ export function searchAttacker({ random, client }: Means): Attacker {
     () => ['FT.SEARCH', index(), ...query(), ...few(SEARCH_OPTIONS)],
     aggregate,
     aggregate,
+    () => [
+      ...[
+        'FT.HYBRID',
+        index(),
+        'SEARCH',
+        sometimesMalformed(randomQuery(random).text),
+        'VSIM',
+        '@v',
+        '$q',
+      ],
+      ...few([...HYBRID_CLAUSES, ...STAGES]),
+      ...['PARAMS', '2', 'q', '12345678'],
+    ],
     () => ['HSET', key(), ...Object.entries(randomFields(random)).flat().map(sometimesMalformed)],
     () => ['JSON.SET', key(), '$', JSON.stringify({ ...randomFields(random), v: [1, 2] })],
     () =>
@@ -94,7 +117,13 @@ export function searchAttacker({ random, client }: Means): Attacker {
         [
           'FT.CREATE',
           'j',
-          ...few(['NOOFFSETS', 'PUNCTUATION x', 'STOPWORDS 1 run']),
+          ...few([
+            'NOOFFSETS',
+            'PUNCTUATION x',
+            'STOPWORDS 1 run',
+            'FILTER @n+1>@a',
+            'SCORE_FIELD $.n',
+          ]),
           ...JSON_SCHEMA,
         ],
         ['FT.EXPLAIN', index(), ...query()],

@@ -115,6 +115,8 @@ t.test('the image gives the version and the modules', async (t) => {
     'redis:5': 'redis@6.0',
     'redis:10': 'redis',
     'registry.example:5000/library/redis:6.2.14@sha256:00': 'redis@6.2',
+    'valkey/valkey-bundle': 'valkey@9.2 json bloom search',
+    'valkey/valkey-bundle:10': 'valkey@9.2 json bloom search',
     'valkey/valkey-bundle:8.1': 'valkey@8.1 json bloom search',
     'redis/redis-stack:7.2.0-v9': 'redis@7.2 json bloom search timeseries sketches',
   };

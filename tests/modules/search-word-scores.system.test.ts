@@ -1,0 +1,113 @@
+/** valkey-search's scorer against a plain model of its documented formula. */
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { runSearch } from '../../modules/search/query/search.js';
+import { startCluster } from '../helpers/library.js';
+import { runSize } from '../helpers/long-run.js';
+import { startAfter, startWithIndex, wordsOf } from '../helpers/search.js';
+import { oneOf, seeded } from '../helpers/seeded.js';
+
+const SCHEMA = 'SCORE_FIELD s SCHEMA a TEXT b TEXT t TAG';
+const INFLECTED = ['runs', 'running'];
+const WORDS = [...INFLECTED, 'run', 'rust', 'cup'];
+const TAGS = ['red', 'rent', 'blue'];
+
+/** A leaf of a query, and its score. `part(words, fields)` is the BM25 score of some words that count as one. */
+const LEAVES = {
+  running: (part) => part(['running']) + part(['run']) + part(INFLECTED),
+  '@a:run': (part) => part(['run'], 'a') + part(INFLECTED, 'a'),
+  '"runs"': (part) => part(['runs']),
+  '@b:ru*': (part) => Math.max(...WORDS.slice(0, -1).map((word) => part([word], 'b'))),
+  '%cap%': (part) => part(['cup']),
+  '@t:{red|blue|red}': (part) => part(['red'], 't') + part(['blue'], 't'),
+  '@t:{re*}': (part) => Math.max(part(['red'], 't'), part(['rent'], 't')),
+};
+
+/** The score is NaN for a document that does not match. */
+function randomQuery(random, depth = 2) {
+  if (depth === 0 || random.int(4) === 0) {
+    const [text, score] = oneOf(random, Object.entries(LEAVES));
+    return [text, (part) => score(part) || NaN];
+  }
+  const [[a, x], [b, y]] = [randomQuery(random, depth - 1), randomQuery(random, depth - 1)];
+  return oneOf(random, [
+    [`(${a} ${b})`, (part) => x(part) + y(part)],
+    [`(${a} | ${b})`, (part) => (x(part) || 0) + (y(part) || 0) || NaN],
+    [`(${a} -(${b}))`, (part) => (y(part) ? NaN : x(part))],
+    [`(${a})=>{$weight: 3}`, (part) => 3 * x(part)],
+  ]);
+}
+
+function partIn(all, document) {
+  const lengthOf = ({ a, b }) => a.length + b.length;
+  const mean = all.reduce((sum, one) => sum + lengthOf(one), 0) / all.length;
+  return (words, fields = 'ab') => {
+    const count = (one, names) =>
+      [...names].flatMap((name) => one[name]).filter((word) => words.includes(word)).length;
+    const n = all.filter((one) => count(one, 'abt') > 0).length;
+    const f = Math.min(count(document, fields), fields === 't' ? 1 : Infinity);
+    return (
+      (Math.log1p((all.length - n + 0.5) / (n + 0.5)) * f * 2.2) /
+      (f + 0.3 + (0.9 * lengthOf(document)) / mean)
+    );
+  };
+}
+
+for (const isCluster of [false, true]) {
+  t.test(`scores are those of the model on a ${isCluster ? 'cluster' : 'server'}`, async (t) => {
+    const random = seeded(t);
+    const nodes = isCluster
+      ? (await startCluster(t, { modules: ['search'] })).nodes
+      : [await startAfter(t, [])];
+    await nodes[0].call('FT.CREATE', 'i', ...wordsOf(SCHEMA));
+    const some = (words) => Array.from({ length: 1 + random.int(3) }, () => oneOf(random, words));
+    const documents = new Map();
+    for (let round = 0; round < runSize(200, 2000); round++) {
+      const [key, written] = [
+        `k${random.int(6)}`,
+        { a: some(WORDS), b: some(WORDS), t: some(TAGS), s: 1 + random.int(2) },
+      ];
+      documents.set(key, written);
+      await Promise.any(
+        nodes.map((node) => node.call('HSET', key, ...Object.entries(written).flat().map(String))),
+      );
+      const [text, score] = randomQuery(random);
+      const scoreOf = (one) => one.s * score(partIn([...documents.values()], one));
+      const [total, ...hits] = await oneOf(random, nodes).call(
+        'FT.SEARCH',
+        'i',
+        text,
+        'WITHSCORES',
+        'NOCONTENT',
+      );
+      assert.equal(total, [...documents.values()].filter(scoreOf).length, text);
+      for (let i = 0; i < hits.length; i += 2) {
+        assert.ok(Math.abs(hits[i + 1] / scoreOf(documents.get(hits[i])) - 1) < 1e-6, text);
+        assert.ok(Number(hits[i + 1]) >= Number(hits[i + 3] ?? 0), text);
+      }
+    }
+  });
+}
+
+t.test(
+  'a document has the same score in a later batch, and when it is rewritten during the query',
+  async (t) => {
+    const { call, dialect, scope } = await startWithIndex(t, 'valkey', SCHEMA);
+    await call('EVAL', "for n = 1, 33000 do server.call('HSET', n, 'a', 'run') end", 0);
+    const write = (key) =>
+      call('HSET', key, 'a', 'runs running runs', 'b', 'rust run cup', 't', 'red,rent,red');
+    for (const key of [1, 2, 33_000]) await write(key);
+    const steps = runSearch(
+      scope,
+      dialect.parseSearch(scope, [Object.keys(LEAVES).join('|'), 'WITHSCORES']),
+    );
+    let step = steps.next();
+    await write(2);
+    while (!step.done) step = steps.next();
+    const { hits } = step.value;
+    t.strictSame(
+      hits.filter(({ score }) => score === hits[0].score).map(({ key }) => key),
+      ['1', '2', '33000'],
+    );
+  },
+);
