@@ -13,6 +13,7 @@ import type { Answer } from '../protocol/answer.js';
 import type { NoPromise } from '../protocol/misuse.js';
 import type { ReplyWriter } from '../protocol/reply.js';
 import type { ArgumentSpec, CommandSpec } from '../protocol/spec.js';
+import type { Versioned } from '../protocol/versions.js';
 import type { ModuleCluster, ModulePeer } from './peers.js';
 import type { BackgroundWriter, Caller, Steps, TimeLimit } from './work.js';
 
@@ -64,9 +65,6 @@ export {
   writeKey,
   writeValue,
 } from './values.js';
-
-import type { Versioned } from '../protocol/versions.js';
-
 export type { Caller, Pause, Steps, TimeLimit, Wait } from './work.js';
 
 /** Commands, data types and settings that extend a server. */

@@ -35,7 +35,6 @@ interface Cursor extends CursorOptions {
   /** What it is counted with while it is idle. */
   bytes: number;
   count: number;
-
   expiresAtMs: number;
 }
 

@@ -1,8 +1,11 @@
+import assert from 'node:assert/strict';
 import t from 'tap';
 import { ExactClient } from '../helpers/modules.js';
 import { recordLog } from '../helpers/replicas.js';
 import { startAfter, vectorField, wordsOf } from '../helpers/search.js';
+import { seeded } from '../helpers/seeded.js';
 import { refusalOf } from '../helpers/server.js';
+import { slowTest } from '../helpers/slow.js';
 
 const NOTES = [
   `FT.CREATE i PREFIX 1 k SCHEMA body TEXT kind TAG n NUMERIC v ${vectorField()}`,
@@ -178,4 +181,25 @@ t.test('a cursor of FT.SEARCH needs the permissions for its own index', async (t
   client.ask('AUTH', 'u', 'x');
   t.match(client.ask('FT.CURSOR', 'READ', 'j', `${id}`), /^-.*permission/);
   t.strictSame(await run(`FT.CURSOR READ j ${id}`), [[1, ['k10', ['n', '2']]], 0]);
+});
+
+slowTest('ADHOC_BF finds the neighbors that a sparse graph misses', async (t) => {
+  const random = seeded(t);
+  const field =
+    'v VECTOR HNSW 12 TYPE FLOAT32 DIM 8 DISTANCE_METRIC L2 M 2 EF_CONSTRUCTION 1 EF_RUNTIME 1';
+  const vectors = Array.from(
+    { length: 300 },
+    () => `<${Array.from({ length: 8 }, () => random.unit())}>`,
+  );
+  const { run } = await startAfter(t, [
+    `FT.CREATE i SCHEMA ${field}`,
+    ...vectors.map((vector, i) => `HSET ${i} v ${vector}`),
+  ]);
+  for (const [i, vector] of vectors.entries())
+    assert.deepEqual(
+      await run(
+        `FT.SEARCH i '*=>[KNN 1 @v $q HYBRID_POLICY ADHOC_BF]' NOCONTENT PARAMS 2 q ${vector}`,
+      ),
+      [1, `${i}`],
+    );
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { vectorOfBlob, vectorOfNumbers } from '../../modules/search/vector/element-types.js';
+import { startCluster } from '../helpers/library.js';
 import { startAfter, vectorField, wordsOf } from '../helpers/search.js';
 import { refusalOf } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
@@ -220,4 +221,18 @@ t.test('an invalid definition creates nothing', async (t) => {
   }))
     t.matchStrict(await refusalOf(run(`FT.CREATE i ${options} SCHEMA n NUMERIC`)), text);
   t.strictSame(await run('FT._LIST'), []);
+});
+
+slowTest('a cluster shares these options, and a node has them after a restart', async (t) => {
+  const { nodes } = await startCluster(t, { modules: ['search'] });
+  await nodes[0].call(
+    ...wordsOf(
+      `FT.CREATE i FILTER @n>0 SCORE 0.1 SCORE_FIELD s SCHEMA v ${vectorField('FLOAT16')}`,
+    ),
+  );
+  await nodes[1].restart();
+  t.match(
+    (await nodes[1].call('FT.INFO', 'i')).join(),
+    /filter,@n>0,default_score,0.1,score_field,s,.*FLOAT16/,
+  );
 });

@@ -23,7 +23,7 @@ export interface ScoreNames {
 }
 
 /** The key and the scores are the first columns. The scores are `YIELDED`, and the fusion fills them in. */
-export abstract class HybridStages extends RedisAggregateParser {
+abstract class HybridStages extends RedisAggregateParser {
   private readonly scoreNames: readonly string[];
   private hasLoad = false;
 

@@ -248,7 +248,7 @@ export class Matches implements DocumentWatcher {
 
   private *nearest({ efRuntime, field, isExact, k, vector }: Knn): CpuSteps<Match[]> {
     const { accepts, index, settings } = this.scope;
-    const isFiltered = this.filter.kind !== 'all' || accepts !== undefined;
+    const isFiltered = this.filter.kind !== 'all' || accepts !== undefined || isExact;
     const neighbors = yield* index.field<VectorFieldIndex>(field).vectors.nearest({
       vector,
       k,

@@ -9,7 +9,7 @@ export interface TermStatistics {
 }
 
 /** Scores a term in one document, given the document's length in words and the frequency of its most frequent word. */
-export type TermScorer = (frequency: number, length: number, maxFrequency: number) => number;
+type TermScorer = (frequency: number, length: number, maxFrequency: number) => number;
 
 export interface Scorer {
   forTerm(term: TermStatistics): TermScorer;

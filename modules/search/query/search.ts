@@ -99,7 +99,8 @@ export function parseSearch(
   const query = options.parse(text);
   if (sortBy !== null && !query.distanceNames.includes(sortBy)) fieldNamed(schema, sortBy);
   options.checkAllUsed();
-  const isRanked = (alwaysRanks || options.namesScorer) && sortBy === null && count > 0;
+  const wantsRanking = alwaysRanks || options.namesScorer;
+  const isRanked = wantsRanking && sortBy === null && count > 0;
   return {
     query: isRanked || hasScores ? { ...query, scorer: options.scorerFor(query) } : query,
     cursor,

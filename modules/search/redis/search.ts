@@ -27,7 +27,6 @@ const MAX_FILTERS = 1000;
 
 class SearchOptions extends RedisQueryOptions {
   highlight: Highlight | null = null;
-
   /** FILTER and GEOFILTER, in the syntax of a query. */
   private readonly filters: string[] = [];
 
