@@ -119,7 +119,7 @@ slowTest('each shard checks the permissions of the caller', async (t) => {
   const ask = () => client.call(...requestOf(hybrid('')));
   t.strictSame(await ask(), [0]);
   await allow(nodes[1], '~k* +ft.search');
-  await t.rejects(ask(), /NOPERM/);
+  await t.rejects(ask(), /permission/);
   await allow(nodes[1], '~k1 +ft.hybrid');
   await t.rejects(ask(), /permission/);
 });
