@@ -74,7 +74,7 @@ export class KeptMatches {
     if (matches !== known?.matches) {
       index.watchers.add(matches);
       try {
-        yield* matches.find();
+        yield* matches.find(true);
       } finally {
         index.watchers.delete(matches);
       }

@@ -148,8 +148,10 @@ export class SearchIndex {
 
   /** The factor for the relevance of a document. */
   scoreOf(document: number): number {
-    const score = this.scores.get(document);
-    return Number.isFinite(score) ? score : (this.schema.score ?? 1);
+    const { score = 1, scoreField } = this.schema;
+    if (scoreField === undefined) return score;
+    const own = this.scores.get(document);
+    return Number.isFinite(own) ? own : score;
   }
 
   touch(): void {

@@ -135,7 +135,8 @@ export class Matches implements DocumentWatcher {
     return Array.isArray(this.found) ? this.found.length : this.found.size;
   }
 
-  *find(): CpuSteps {
+  /** @param isKept - Whether later fetches will update the matches. A ranking needs a set that does not change. */
+  *find(isKept = false): CpuSteps {
     const { evaluator, filter, knn, scope } = this;
     const { scorer } = this.query;
     this.whole = scope.fetch && (yield* scope.fetch.allMatches(this.query));
@@ -145,7 +146,8 @@ export class Matches implements DocumentWatcher {
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
     this.ranking = this.whole?.ranking ?? null;
     if (scorer === null || statistics === null || this.ranking !== null) return;
-    this.ranking = new Ranking(evaluator, filter, this.asSet(), scorer, statistics);
+    const ranked = isKept || Array.isArray(this.found) ? this.asSet() : this.found;
+    this.ranking = new Ranking(evaluator, filter, ranked, scorer, statistics);
     yield* this.ranking.scoreMatches();
   }
 
