@@ -76,7 +76,7 @@ function* searchSteps(
   return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
 
-const writeHit = (reply: ReplyWriter, { values }: AggregateRow) => writeValue(reply, values);
+const writeHit = (reply: ReplyWriter, { values }: AggregateRow): void => writeValue(reply, values);
 
 /** For a cursor of FT.SEARCH. The values of a row are the elements of its hit. */
 function hitsAsRows(plan: SearchPlan): RowPlan {

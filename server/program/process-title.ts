@@ -1,3 +1,5 @@
+/** The title of the process, which `ps` shows. */
+
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import type { Config } from '../config/config.js';
 import { BAD_TITLE_TEMPLATE, fillTitle } from '../config/parameters/checks.js';

@@ -70,7 +70,7 @@ export const DEFAULT_SORT_MAX = 10;
 const MAX_STAGES = 1000;
 const MAX_COLUMNS = 10_000;
 
-export const bare = (name: string) => name.replace(/^@/, '');
+export const bare = (name: string): string => name.replace(/^@/, '');
 
 /** Whether the values of a column are those of a field of the documents. */
 export function isField(source: RowColumn['source']): source is Field | StoredValue {

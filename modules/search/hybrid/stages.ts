@@ -2,6 +2,8 @@
  * Parses what follows the clauses of FT.HYBRID. Both dialects have the stages of Redis here: valkey-search has adopted
  * them in 1.3, although its FT.AGGREGATE keeps the older ones by default.
  */
+
+import type { Refusal } from '../../module.js';
 import type { Expression } from '../aggregate/expression.js';
 import { type AggregatePlan, KEY_NAME, type RowColumn, SCORE_NAME } from '../aggregate/parser.js';
 import type { AggregateStage } from '../aggregate/stages.js';
@@ -89,7 +91,7 @@ abstract class HybridStages extends RedisAggregateParser {
   }
 }
 
-function collision(name: string) {
+function collision(name: string): Refusal {
   return failure(`YIELD_SCORE_AS \`${name}\` collides with another field of the reply`);
 }
 

@@ -49,7 +49,8 @@ export interface VectorContext {
 
 const SIMILARITY = 'Error parsing vector similarity parameters: ';
 
-const wordsIn = (text: string) => new ArgumentReader(text.match(/[^ \t-\r]+/g) ?? []);
+const wordsIn = (text: string): ArgumentReader =>
+  new ArgumentReader(text.match(/[^ \t-\r]+/g) ?? []);
 
 export function vectorFieldNamed(schema: Schema, alias: string): VectorField {
   const field = fieldNamed(schema, alias);

@@ -12,7 +12,7 @@ import { type PartLists, partsOf, type ScoredPart } from './scored-parts.js';
 import { floatBm25, type Scorer } from './scorers.js';
 import { type CorpusStatistics, termStatistics } from './statistics.js';
 
-/** It serves one query, whose filter the evaluator has run.  */
+/** It serves one query, whose filter the evaluator has run. */
 export class WordScores {
   private readonly evaluator: QueryEvaluator;
   private readonly scorer: Scorer;

@@ -1,3 +1,11 @@
+/**
+ * What the query syntax of Redis adds to that of valkey-search: parameters, infixes, patterns, `~optional`, `@a|b:`, comparisons,
+ * circles, ranges of vectors, and attributes such as `=>{$weight: 2}`.
+ *
+ * In DIALECT 1, which is the default, a field or a minus applies to all plain words that follow it, and `|` binds closer
+ * than the blank between two operands.
+ */
+
 import { foldTag } from '../index/fields.js';
 import { isOnMap } from '../index/geo.js';
 import { findField, type TagField, textFields } from '../index/schema.js';

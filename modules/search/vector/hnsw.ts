@@ -148,8 +148,8 @@ export class Graph {
   }
 
   /**
-   * Searches for the vector of one node. Where the search ends short of the node, the two are linked. `select` keeps such
-   * a link, because no other neighbor is nearer to the node.
+   * Searches for the vector of one node. Where the search ends short of the node, the two are linked. `select` tends to
+   * keep such a link, because no other neighbor is nearer to the node.
    */
   private probeNext(): void {
     const { links, nodes, walk } = this;
