@@ -92,6 +92,8 @@ function* watched<Result>(
 
 export class Matches implements DocumentWatcher {
   readonly budget: WorkBudget;
+  /** A visitor may raise this. `visit` is then free to skip the matches that score less. */
+  minScore = -Infinity;
   /** Undefined until a document changes. */
   private changes: Changes | undefined;
   private readonly evaluator: QueryEvaluator;
@@ -300,7 +302,10 @@ export class Matches implements DocumentWatcher {
 
   /** One step of `visit`. Returns the document to continue with, or -1 at the end. */
   private visitFrom(first: number, found: DocumentSet, visit: MatchVisitor): number {
+    const hasFinalScores = this.changes === undefined && this.whole === undefined;
+    const ranking = hasFinalScores ? this.ranking : null;
     for (let document = found.next(first); document >= 0; document = found.next(document + 1)) {
+      if (ranking !== null) document = ranking.skipBelow(document, this.minScore);
       const isThere = !this.changes?.removed.has(document) && this.stillMatches(document);
       if (isThere && !visit(document, undefined)) break;
       if (this.budget.shouldYield(Cost.comparison)) return document + 1;

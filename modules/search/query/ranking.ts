@@ -53,9 +53,9 @@ export class Ranking {
   private readonly matches: DocumentSet;
   /** For alternatives other than single terms: those of `matches` that they match. */
   private readonly alternatives = new Map<QueryNode, DocumentSet>();
-  /** The matches in order, and the sums of their terms' scores. */
+  /** The matches in order, and their scores. */
   private readonly list: DocumentList;
-  private readonly sums: Float64Array;
+  private readonly scores: Float64Array;
 
   /** @param evaluator - It has run the filter. */
   constructor(
@@ -82,38 +82,59 @@ export class Ranking {
       ? new WordScores(evaluator, this.list, scorer, statistics)
       : null;
     this.matches = matches;
-    this.sums = zeros(matches.size);
+    this.scores = zeros(matches.size);
   }
 
   *scoreMatches(): CpuSteps {
-    for (let start = 0; start < this.sums.length; start += MAX_BATCH_DOCUMENTS) {
+    for (let start = 0; start < this.scores.length; start += MAX_BATCH_DOCUMENTS) {
       const end = start + MAX_BATCH_DOCUMENTS;
       const batch = { documents: this.list.documents.subarray(start, end), isRewritten: false };
-      yield* this.score(this.filter, batch, this.sums.subarray(start, end));
+      const sums = this.scores.subarray(start, end);
+      yield* this.score(this.filter, batch, sums);
+      this.finishScores(batch.documents, sums);
     }
   }
 
   /** The score of a match that has not changed during the query. */
   scoreOf(document: number): number {
-    return this.finished(document, this.sums[this.list.indexOf(document)] as number);
+    return this.scores[this.list.indexOf(document)] as number;
+  }
+
+  /** Returns this match or a later one. Those that it skips score less than `minScore`. */
+  skipBelow(document: number, minScore: number): number {
+    const { list, scores } = this;
+    const first = list.indexOf(document);
+    const last = Math.min(first + MAX_BATCH_DOCUMENTS, scores.length - 1);
+    let at = first;
+    while (at < last && (scores[at] as number) < minScore) at++;
+    this.evaluator.budget.spend(at - first);
+    return list.documents[at] as number;
   }
 
   /** The score of a match that has changed. */
   rescore(document: number): number {
     const { budget, index } = this.evaluator;
     const sums = zeros(1);
-    finish(
-      this.score(this.filter, { documents: Int32Array.of(document), isRewritten: true }, sums),
-    );
+    const documents = Int32Array.of(document);
+    finish(this.score(this.filter, { documents, isRewritten: true }, sums));
+    this.finishScores(documents, sums);
     budget.spend(
       (Cost.document + index.textIndex.lengthOf(document)) * this.documentFrequencies.size,
     );
-    return this.finished(document, sums[0] as number);
+    return sums[0] as number;
   }
 
-  private finished(document: number, sum: number): number {
-    const own = this.evaluator.index.scoreOf(document);
-    return this.scorer.finish === undefined ? sum * own : this.scorer.finish(sum, own);
+  /** Turns the sums over the terms into scores. */
+  private finishScores(documents: Int32Array, sums: Float64Array): void {
+    const {
+      evaluator: { index },
+      scorer,
+    } = this;
+    if ((scorer.finish ?? index.schema.score ?? index.schema.scoreField) === undefined) return;
+    for (let i = 0; i < sums.length; i++) {
+      const own = index.scoreOf(documents[i] as number);
+      sums[i] = scorer.finish?.(sums[i] as number, own) ?? (sums[i] as number) * own;
+    }
   }
 
   /** Writes a node's share of each document's score to `shares`, which must be all zeros. */

@@ -237,11 +237,13 @@ function* page(index: SearchIndex, plan: HitSelection, matches: Matches): CpuSte
     // Most matches are ruled out before their keys are needed.
     if (last !== undefined) {
       let order = compareRanks(plan, { distance, sortValue, score }, last);
-      if (order === 0 && isBytewise) order = documents.compareKey(document, last.key);
+      if (order === 0 && !isBytewise) order = documents.keyLength(document) - last.key.length;
+      if (order === 0) order = documents.compareKey(document, last.key);
       if (order > 0) return true;
     }
     budget.spend(Cost.document);
     top.offer({ document, key: documents.keyOf(document), distance, sortValue, score });
+    if (sortBy === null && query.knn === null) matches.minScore = top.last?.score ?? -Infinity;
     return true;
   });
   return (yield* top.sorted(budget)).slice(first);

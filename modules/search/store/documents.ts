@@ -6,7 +6,16 @@ import { NONE } from '../../../datatypes/store/arena.js';
 import type { Arena, Database, Keyspace, Ref } from '../../module.js';
 import { DocumentColumn } from './column.js';
 import { DocumentSet } from './document-set.js';
-import { compareName, dataAt, entryNamed, NameTable, nameBytes, nameOf, wordsOf } from './names.js';
+import {
+  compareName,
+  dataAt,
+  entryNamed,
+  lengthOf,
+  NameTable,
+  nameBytes,
+  nameOf,
+  wordsOf,
+} from './names.js';
 import type { CpuSteps, WorkBudget } from './work-budget.js';
 
 export class Documents {
@@ -41,6 +50,10 @@ export class Documents {
 
   keyOf(document: number): string {
     return nameOf(this.arena, this.keys.get(document));
+  }
+
+  keyLength(document: number): number {
+    return lengthOf(this.arena, this.keys.get(document));
   }
 
   compareKey(document: number, other: string): number {
