@@ -99,7 +99,9 @@ export class Compiler {
   private parse(tokens: TokenList, chunk: string): Prototype {
     const { parser } = this.modules;
     const dynamic = new parser.Dyndata();
-    return parser.luaY_parser(new ParserState(), tokens, null, dynamic, chunk, 0).p;
+    const main = parser.luaY_parser(new ParserState(), tokens, null, dynamic, chunk, 0).p;
+    tokens.clear();
+    return main;
   }
 
   private checked(main: Code): Code {

@@ -96,6 +96,11 @@ export class TokenList {
     }
   }
 
+  /** Frees the tokens, which would otherwise add a third to the heap that decoding needs. */
+  clear(): void {
+    this.tokens.length = this.lines.length = 0;
+  }
+
   /** Replaces the body of the function that has just ended by a stand-in. */
   private standIn(first: number, { names }: KnownFunction): void {
     const { tokens, lines } = this;
