@@ -16,7 +16,7 @@ const MAX_ARGUMENTS = 4;
 
 /** Commands that end the connection or the server, block, or have replies that differ from run to run. */
 const LEFT_OUT =
-  /^(quit|shutdown|monitor|multi|reset|hello|auth|time|info|p?s?subscribe|p?s?unsubscribe|b[lrz].*|wait.*|psync|sync|debug|save|bgsave|bgrewriteaof|lolwut|randomkey|role|client\|(reply|kill|pause|list|info|id|help)|memory\|.*|module\|.*|latency\|.*|command.*|commandlog\|.*|slowlog\|.*|config\|(get|rewrite|help|set)|cluster.*|acl.*|failover|replicaof|slaveof|replconf|script\|.*|function\|.*|asking|read(only|write)|pubsub\|.*|migrate|restore-asking)$/;
+  /^(quit|shutdown|monitor|multi|reset|hello|auth|time|info|p?s?subscribe|p?s?unsubscribe|b[lrz].*|wait.*|psync|sync|debug|save|bgsave|bgrewriteaof|lolwut|randomkey|role|client\|(reply|kill|pause|list|info|id|help)|memory\|.*|object\|idletime|module\|.*|latency\|.*|command.*|commandlog\|.*|slowlog\|.*|config\|(get|rewrite|help|set)|cluster.*|acl.*|failover|replicaof|slaveof|replconf|script\|.*|function\|.*|asking|read(only|write)|pubsub\|.*|migrate|restore-asking)$/;
 
 interface ArgumentFact {
   readonly token?: string;
