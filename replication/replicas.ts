@@ -328,12 +328,11 @@ export class Replicas {
     const [first] = served;
     if (first === undefined) return;
     const isStreamKept = served.some(({ replconf }) => !replconf.isRdbOnly);
+    const file = { ...contentsFor(first.replconf, this.host), version: ALL_CONTENTS.version };
     for (const replica of waiting) {
       const { rdbTarget, replconf } = replica;
       if (!isStreamKept && !replconf.isRdbOnly) continue;
-      const wantsFile =
-        isSame(contentsFor(replconf, this.host), contentsFor(first.replconf, this.host)) &&
-        !replconf.isRdbChannel;
+      const wantsFile = isSame(contentsFor(replconf, this.host), file) && !replconf.isRdbChannel;
       if (rdbTarget === null && wantsFile) this.host.joinBgsave(replica, first.fullResyncOffset);
     }
   }

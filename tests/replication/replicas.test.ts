@@ -15,7 +15,7 @@ const SETTINGS: ReplicasSettings = {
 function start(settings: Partial<ReplicasSettings> = {}) {
   const asked: string[] = [];
   const paddings: boolean[] = [];
-  const replicas: Replicas = new Replicas({
+  const host = {
     settings: { ...SETTINGS, ...settings },
     isReplica: false,
     startBgsave(who, way, { padsBackLengths, parts, version }) {
@@ -39,8 +39,9 @@ function start(settings: Partial<ReplicasSettings> = {}) {
       asked.push(`drop ${clientId}: timeout`);
       replicas.closed(clientId);
     },
-  });
-  return { paddings, replicas, taken: () => asked.splice(0) };
+  };
+  const replicas: Replicas = new Replicas(host);
+  return { host, paddings, replicas, taken: () => asked.splice(0) };
 }
 
 const able = () => ({ ...newReplconf(), capaEof: true, version: 0x090102 });
@@ -102,6 +103,16 @@ t.test('no replica joins a file for which the stream is not kept', async (t) => 
   replicas.addForFullSync(2, able(), false, 10);
   replicas.startIfDue(10);
   t.strictSame(taken(), ['sync 1 by disk', 'sync 2 by disk']);
+});
+
+t.test('no backup joins a file of a newer RDB version than it needs', async (t) => {
+  const { host, replicas, taken } = start({ replDisklessSync: false });
+  for (const id of [1, 2]) {
+    host.hasExpiringFields = id === 1;
+    replicas.addForFullSync(id, { ...able(), version: 0, isRdbOnly: true }, false, 0);
+    replicas.startIfDue(0);
+  }
+  t.strictSame(taken(), ['sync 1 by disk', 'sync 2 by socket with all in version 11']);
 });
 
 t.test('a replica that wants the data only is never fed', async (t) => {
