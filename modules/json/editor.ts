@@ -27,17 +27,29 @@ interface Splice {
   readonly nodes: readonly Node[];
 }
 
+const NO_SPLICES: readonly Splice[] = [];
+
 /** A change to the child `index` of a container. */
 export class ChildChange {
   readonly index: number;
   replacement: Node | null = null;
-  readonly splices: Splice[] = [];
+  /** Created on demand, because a command can replace very many values. */
+  private ownSplices: Splice[] | null = null;
   private children: Map<number, ChildChange> | null = null;
   /** Most commands change one child, which needs no map. */
   private first: ChildChange | null = null;
 
   constructor(index: number) {
     this.index = index;
+  }
+
+  get splices(): readonly Splice[] {
+    return this.ownSplices ?? NO_SPLICES;
+  }
+
+  addSplice(splice: Splice): void {
+    this.ownSplices ??= [];
+    this.ownSplices.push(splice);
   }
 
   child(index: number): ChildChange {
@@ -119,7 +131,7 @@ export class Editor {
 
   /** Indexes are those before any change. */
   splice(container: Place, index: number, removed: number, nodes: readonly Node[] = []): void {
-    this.plan(container).splices.push({ index, removed, nodes });
+    this.plan(container).addSplice({ index, removed, nodes });
   }
 
   /** Adds a member that the object does not have. */
