@@ -91,6 +91,7 @@ export class AggregateParser implements ExpressionContext {
   readonly heap: HeapGuard;
   readonly random: Random;
   private readonly edition: Edition;
+  private readonly addsScores: boolean | undefined;
   protected readonly schema: Schema;
   protected readonly words: ArgumentReader;
   private readonly text: string;
@@ -113,7 +114,7 @@ export class AggregateParser implements ExpressionContext {
   protected cost = 0;
 
   constructor(
-    { index, settings }: QueryScope,
+    { addsScores, index, settings }: QueryScope,
     given: readonly string[],
     options = new QueryOptions(index, settings),
   ) {
@@ -125,6 +126,7 @@ export class AggregateParser implements ExpressionContext {
     this.distanceNames = this.options.distanceNamesIn(this.text);
     this.random = index.keyspace.random;
     this.edition = index.edition;
+    this.addsScores = addsScores;
     this.maxBytes = settings['query-string-bytes'];
     this.heap = index.keyspace.heap;
   }
@@ -155,7 +157,7 @@ export class AggregateParser implements ExpressionContext {
     const { edition, options, words } = this;
     if (edition.accept(words, 'WITHCURSOR')) this.cursor = options.readCursor(words);
     else if (!words.accept('ADDSCORES')) options.read(words);
-    else if (edition.addsScores()) {
+    else if (this.addsScores ?? edition.addsScores()) {
       this.hasScores = true;
       this.load(SCORE_NAME, 'score');
     }

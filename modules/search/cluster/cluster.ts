@@ -11,6 +11,7 @@ import type { Registry } from '../index/registry.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { QueryScope } from '../query/matches.js';
 import { failure } from '../syntax/arguments.js';
+import { SEARCH_1_3 } from '../syntax/edition.js';
 import { OK, type PendingReply } from '../syntax/replies.js';
 import { MAX_TIMEOUT_MS, type SearchSettings } from '../syntax/settings.js';
 import { askAll } from './asking.js';
@@ -96,6 +97,7 @@ export class SearchCluster implements ModulePeer {
           fetchedSlots: slots,
           emulate: host.emulate,
           alwaysRanks: scope.alwaysRanks,
+          addsScores: host.emulation.has(SEARCH_1_3),
           ...ALL_ACCEPTED,
           ...(statistics && { statistics }),
         };
@@ -111,6 +113,7 @@ export class SearchCluster implements ModulePeer {
         ),
         split,
         mayWait,
+        checksScores: host.emulate === 'valkey',
         requestFor,
       }).run(slots);
     };

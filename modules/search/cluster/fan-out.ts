@@ -68,7 +68,8 @@ export function* packAnswer<Item>(
   { items, passed, total }: ShardAnswer<Item>,
   heap: HeapGuard,
 ): Steps<string[]> {
-  return [JSON.stringify({ total, passed }), ...(yield* packItems(split, items, heap))];
+  const head = JSON.stringify({ total, passed, hasScores: split.hasScores });
+  return [head, ...(yield* packItems(split, items, heap))];
 }
 
 export interface FanOutParts<Item, Result> {
@@ -76,6 +77,8 @@ export interface FanOutParts<Item, Result> {
   readonly scope: QueryScope;
   readonly split: SplitQuery<Item, Result>;
   readonly mayWait: boolean;
+  /** Whether shards must confirm `hasScores`, because release 0.7.0 would omit the column. */
+  readonly checksScores: boolean;
   requestFor(share: Share): PeerRequest;
 }
 
@@ -118,7 +121,7 @@ export class FanOut<Item, Result> {
   }
 
   private *ask(shares: readonly Share[]): Steps<void> {
-    const { cluster, mayWait, requestFor, split } = this.parts;
+    const { checksScores, cluster, mayWait, requestFor, split } = this.parts;
     const { state } = cluster;
     const [own, others]: [Share[], [ClusterNode, Share][]] = [[], []];
     for (const share of shares) {
@@ -139,7 +142,10 @@ export class FanOut<Item, Result> {
       if (typeof parts === 'string') this.miss(noAnswer(node, parts));
       else {
         const [head = '', ...messages] = parts;
-        this.add(share, { ...JSON.parse(head), items: yield* unpackItems(split, messages) });
+        const { hasScores, passed, total } = JSON.parse(head);
+        const isMissingScores = checksScores && split.hasScores && !hasScores;
+        if (isMissingScores) this.miss(noAnswer(node, 'it must be upgraded for ADDSCORES'));
+        else this.add(share, { passed, total, items: yield* unpackItems(split, messages) });
       }
     }
   }

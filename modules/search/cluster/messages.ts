@@ -20,6 +20,8 @@ export type IndexMessage = { readonly index: CatalogEntry } & (
       readonly emulate?: Emulated;
       readonly statistics?: CorpusStatistics;
       readonly alwaysRanks?: boolean | undefined;
+      /** Release 0.7.0 sends none. It ignores ADDSCORES, except in Redis' dialect. */
+      readonly addsScores?: boolean;
       /** Whether the command is FT.PROFILE, which the caller's rights are checked for. */
       readonly isProfiled: boolean;
       /** The request's words after the name of the index. */

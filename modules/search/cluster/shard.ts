@@ -62,11 +62,11 @@ export function* answerAboutIndex(
   }
   const { isProfiled, kind, share, words } = message;
   if (!share.slots.every(([first, last]) => first >= 0 && last < SLOT_COUNT)) throw INVALID_SHARE;
-  const { alwaysRanks, emulate = 'valkey', statistics } = message;
+  const { alwaysRanks, emulate = 'valkey', addsScores = emulate === 'redis', statistics } = message;
   allow(isProfiled ? 'ft.profile' : `ft.${kind.replace(/_.*/, '').toLowerCase()}`, 'read');
   const scope = parts.kept.scopeFor(
     cluster.state,
-    { index, settings: host.settings, alwaysRanks, ...(statistics && { statistics }) },
+    { index, settings: host.settings, addsScores, alwaysRanks, ...(statistics && { statistics }) },
     words,
     message.fetchedSlots,
   );

@@ -51,6 +51,8 @@ interface Packing<Item> {
 export interface SplitQuery<Item, Result> extends Packing<Item> {
   readonly kind: SplitKind;
   readonly query: Pick<Query, 'timeoutMs' | 'allowsSomeShards'>;
+  /** Whether its rows have the column of ADDSCORES. */
+  readonly hasScores?: boolean;
 
   run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
   merge(parts: readonly ShardResult<Item>[]): CpuSteps<Result>;
@@ -210,6 +212,7 @@ export function splitAggregate(
   return {
     kind: 'AGGREGATE',
     query,
+    hasScores: plan.hasScores,
 
     *run(scope) {
       const grouping = new Pipeline(stages, heap);

@@ -38,6 +38,8 @@ export interface QueryScope {
   readonly statistics?: CorpusStatistics;
   /** See `Edition.alwaysRanks`. In a cluster, that of the node that the client has asked. */
   readonly alwaysRanks?: boolean | undefined;
+  /** Set on a shard, whose rows must have the columns that the asking node expects: see `Edition.addsScores`. */
+  readonly addsScores?: boolean;
 }
 
 export interface Match {
