@@ -233,3 +233,19 @@ t.test('the project file that init of 0.7.0 wrote, with its port free and taken'
   await once(other, 'listening');
   t.matchStrict(await run(command), expected);
 });
+
+t.test('the indexes of 0.8.0, with a filter, document scores and each vector type', async (t) => {
+  const elementBytes = { FLOAT16: 2, BFLOAT16: 2, FLOAT64: 8, INT8: 1, UINT8: 1 };
+  for (const appendonly of [false, true]) {
+    const config = { appendonly, dir: copyOf(t, '0.8.0'), emulate: 'redis' };
+    const { call, server } = await startServer(t, { config });
+    const scored = 'FT.SEARCH filtered word SCORER DOCSCORE WITHSCORES NOCONTENT'.split(' ');
+    t.strictSame(await call(...scored), [2, 'b', '0.5', 'c', '0.25']);
+    for (const [type, bytes] of Object.entries(elementBytes)) {
+      const options = ['PARAMS', 2, 'q', Buffer.alloc(2 * bytes), 'RETURN', 1, 'd', 'DIALECT', 2];
+      const nearest = await call('FT.SEARCH', type, '*=>[KNN 1 @v $q AS d]', ...options);
+      t.strictSame(nearest, [1, 'vectors', ['d', '25']], type);
+    }
+    await server.close();
+  }
+});
