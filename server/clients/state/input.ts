@@ -63,7 +63,8 @@ export class ClientInput {
   get longReadTarget(): Uint8Array | null {
     const { page, end, parser } = this;
     if (page === null || !parser.midRequest) return null;
-    const room = Math.min(parser.wantedBytes, page.byteLength) - end;
+    // The next read gets the last byte together with the requests that follow it, so that their replies share a write.
+    const room = Math.min(parser.wantedBytes - 1, page.byteLength) - end;
     return room < MIN_BYTES ? null : Buffer.from(page, end, Math.min(room, LARGE_REQUEST_BYTES));
   }
 

@@ -60,6 +60,18 @@ t.test('the page of an unfinished request is released with its connection', asyn
   t.ok(context.arena.pool.droppedBytes >= 2_000_000);
 });
 
+t.test('a direct read leaves the end of a request for the read of the next one', async (t) => {
+  const { port, server } = await startServer(t, { listen: true });
+  const wire = closing(t, await connect(port));
+  const request = encodeRequest(['SET', 'k', Buffer.alloc(100_000)]);
+  const received = 70_000;
+  wire.socket.write(request.subarray(0, received));
+  const reader = () =>
+    [...server.engine.clients.values()].find(({ input }) => input.end === received);
+  await until(reader);
+  t.equal(reader().input.longReadTarget.length, request.length - received - 1);
+});
+
 for (const [size, writes] of [
   [10, 2],
   [5000, 3],
