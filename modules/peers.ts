@@ -36,10 +36,14 @@ export interface ModuleCluster {
   after(ms: number, work: () => void): () => void;
   /** Runs `work` in the next iteration of the event loop, outside any command. */
   soon(work: () => void): void;
-  /** Reads the module's file next to `nodes.conf`, or returns '' if it is missing. The node must be in its cluster. */
+  /** Returns the module's file next to `nodes.conf`, or '' if it is missing. Call it once. The node must be in its cluster. */
   load(): string;
-  /** Saves in the background. `done` is also called after a failure, which is logged. */
-  save(text: () => string, done: () => void): void;
+  /**
+   * Saves in the background. A save that fails is logged, and repeated until it succeeds.
+   *
+   * @param done - Gets the error of the first attempt, unless `cluster-config-save-behavior` is `best-effort`.
+   */
+  save(text: () => string, done: (failure: string | null) => void): void;
 }
 
 /**

@@ -1,28 +1,62 @@
 /**
- * The disk interface for all files of data: each is opened, written, renamed and deleted through it.
+ * The interface for all stored state: each file of data or settings is found, read, written and deleted through it.
+ * Only ENOENT means that a file is missing. Any other error is thrown.
  *
  * A server is given its disk as it is given its clock, so a test can pass one that is full, that fails at any call,
  * or that loses what was not synced.
  */
-import fs from 'node:fs';
-import { promisify } from 'node:util';
+import { randomBytes } from 'node:crypto';
+import { dirname } from 'node:path';
 import { codeOf } from '../protocol/thrown.js';
 
-/** `w`: create or truncate. `a`: create or append. `r+`: the file must exist. */
-export type OpenFlags = 'w' | 'a' | 'r+';
+/** `r`: read. `w`: create or truncate. `wx`: create a new file. `a`: create or append. `r+`: change an existing file. */
+export type OpenFlags = 'r' | 'w' | 'wx' | 'a' | 'r+';
+
+export interface FileStats {
+  readonly isFile: boolean;
+  readonly isDirectory: boolean;
+  readonly size: number;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  /** In ms since 1970. */
+  readonly modifiedAtMs: number;
+  /** The device and the inode: equal for all paths to a file. */
+  readonly id: string;
+}
+
+/** An open directory. It can be synced when no descriptor is free. */
+export interface DiskFolder {
+  sync(): void;
+  syncAsync(): Promise<void>;
+  /** Closes it, after pending calls in other threads. A second call does nothing. */
+  close(): void;
+}
 
 /**
  * An open file. Methods that end in `Async` work in another thread, the others block the event loop. All throw the
- * system's error.
+ * system's error, but a file that was only read is closed without one.
  */
 export interface DiskFile {
   /** Size in bytes. */
   readonly size: number;
+  /**
+   * Reads `length` bytes into `bytes` from `start` on; fewer only at the end of the file. Returns their number.
+   *
+   * @param position - In the file; null continues after the last such read.
+   */
+  read(bytes: Uint8Array, start: number, length: number, position: number | null): number;
   /** Writes `bytes[start, end)` or only a first part of it. Returns how many bytes were written, at least one. */
   write(bytes: Uint8Array, start: number, end: number): number;
   writeAsync(bytes: Uint8Array, start: number, end: number): Promise<number>;
   truncate(size: number): void;
-  /** Returns when the contents are on disk. That the file's name is on disk needs `syncFolder`. */
+  /** Gives it the owner, group and mode of another file, as far as this process and the file system allow. */
+  copyAccess(other: FileStats): void;
+  /**
+   * Returns when the contents are on disk. That the file's name is on disk needs `syncFolder`.
+   *
+   * After an error, a second call proves nothing: Linux drops the pages that it could not write, and reports that once.
+   */
   sync(): void;
   syncAsync(): Promise<void>;
   /** Closes the file, after pending calls in other threads. A second call does nothing. */
@@ -31,206 +65,47 @@ export interface DiskFile {
 }
 
 export interface Disk {
-  open(path: string, flags: OpenFlags): DiskFile;
+  /** Follows symbolic links. Null if the file is missing. */
+  stat(path: string): FileStats | null;
+  /** The names in a directory; none if it is missing. */
+  list(path: string): string[];
+  /** The path without symbolic links. */
+  realPath(path: string): string;
+  /** See `isSpecialFile`. */
+  isSpecial(path: string): boolean;
+  /** Throws unless this process may write the file. */
+  checkWritable(path: string): void;
+  /** @param mode - For a new file. */
+  open(path: string, flags: OpenFlags, mode?: number): DiskFile;
   openAsync(path: string, flags: OpenFlags): Promise<DiskFile>;
   rename(from: string, to: string): void;
   renameAsync(from: string, to: string): Promise<void>;
   /** Deletes a file. Its name is free when this returns; its space is freed in another thread. */
   remove(path: string): void;
-  makeFolder(path: string): void;
+  /** Deletes a file whose name is never used again, such as one from `newTemporaryName`. It never throws. */
+  discard(path: string): void;
+  /** Deletes the files that `discard` could not. */
+  discardAgain(): void;
+  makeFolder(path: string, mode: number): void;
+  /** Deletes an empty directory. */
+  removeFolder(path: string): void;
+  openFolder(path: string): DiskFolder;
   /**
    * Returns when all names in a folder are on disk, changed and deleted ones too. Does nothing where folders cannot be
    * synced at all (Windows, SMB, some FUSE file systems).
    */
   syncFolder(path: string): void;
   syncFolderAsync(path: string): Promise<void>;
+  /** Syncs a file that another process has written, without permission to write it. Does nothing on Windows. */
+  syncFile(path: string): void;
 }
-
-/** Node refuses to write 2 GiB at once, and Linux writes a little less than that. */
-const MAX_BYTES_AT_ONCE = 2 ** 30;
 
 /** Files of unknown size are read in pieces of this size. */
 const PIECE_BYTES = 64 * 1024;
 
-/** Errors of opening a folder that mean "not on this system", or "not without permission to list it". */
-const FOLDER_CANNOT_BE_OPENED = ['EISDIR', 'EACCES'];
-/** Errors of fsync(2) that mean "not for a folder on this file system". EIO and ENOSPC are failures. */
-const FOLDER_CANNOT_BE_SYNCED = ['EINVAL', 'EBADF', 'ENOTSUP', 'ENOSYS'];
-
-const asyncFs = {
-  open: promisify(fs.open),
-  write: promisify(fs.write),
-  fdatasync: promisify(fs.fdatasync),
-  close: promisify(fs.close),
-};
-
-/** The operating system's disk. */
-export class SystemDisk implements Disk {
-  private readonly isWindows: boolean;
-
-  constructor(platform: NodeJS.Platform = process.platform) {
-    this.isWindows = platform === 'win32';
-  }
-
-  open(path: string, flags: OpenFlags): DiskFile {
-    return new SystemFile(fs.openSync(path, this.systemFlags(flags)), this.seeksEnd(flags));
-  }
-
-  async openAsync(path: string, flags: OpenFlags): Promise<DiskFile> {
-    return new SystemFile(await asyncFs.open(path, this.systemFlags(flags)), this.seeksEnd(flags));
-  }
-
-  /** Windows cannot truncate a file that is open for appending, which the AOF needs after a short write. */
-  private seeksEnd(flags: OpenFlags): boolean {
-    return this.isWindows && flags === 'a';
-  }
-
-  private systemFlags(flags: OpenFlags): string | number {
-    return this.seeksEnd(flags) ? fs.constants.O_WRONLY | fs.constants.O_CREAT : flags;
-  }
-
-  rename(from: string, to: string): void {
-    fs.renameSync(from, to);
-  }
-
-  renameAsync(from: string, to: string): Promise<void> {
-    return fs.promises.rename(from, to);
-  }
-
-  remove(path: string): void {
-    // Freeing a large file takes long. It happens in another thread, when the last descriptor is closed.
-    const descriptor = this.holdOpen(path);
-    try {
-      fs.unlinkSync(path);
-    } finally {
-      if (descriptor !== null) fs.close(descriptor, () => {});
-    }
-  }
-
-  /** Null on Windows, where an open file keeps its name, and without a free descriptor or permission to read. */
-  private holdOpen(path: string): number | null {
-    if (this.isWindows) return null;
-    try {
-      return fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
-    } catch {
-      return null;
-    }
-  }
-
-  makeFolder(path: string): void {
-    fs.mkdirSync(path, { mode: 0o755 });
-  }
-
-  syncFolder(path: string): void {
-    const folder = this.openFolder(path);
-    if (folder === null) return;
-    try {
-      fs.fsyncSync(folder);
-    } catch (error) {
-      if (!FOLDER_CANNOT_BE_SYNCED.includes(codeOf(error))) throw error;
-    } finally {
-      fs.closeSync(folder);
-    }
-  }
-
-  async syncFolderAsync(path: string): Promise<void> {
-    // To open and close it takes less time than to have another thread do so.
-    const folder = this.openFolder(path);
-    if (folder === null) return;
-    try {
-      await promisify(fs.fsync)(folder);
-    } catch (error) {
-      if (!FOLDER_CANNOT_BE_SYNCED.includes(codeOf(error))) throw error;
-    } finally {
-      fs.closeSync(folder);
-    }
-  }
-
-  /** Opens a folder to sync it; null where that is impossible. Windows answers every such fsync with EPERM. */
-  private openFolder(path: string): number | null {
-    if (this.isWindows) return null;
-    try {
-      return fs.openSync(path, 'r');
-    } catch (error) {
-      if (FOLDER_CANNOT_BE_OPENED.includes(codeOf(error))) return null;
-      throw error;
-    }
-  }
-}
-
-class SystemFile implements DiskFile {
-  private readonly descriptor: number;
-  /** Whether each write names the end of the file as its position, in place of O_APPEND. */
-  private readonly seeksEnd: boolean;
-  /** Number of unfinished calls in other threads. */
-  private busy = 0;
-  private isClosed = false;
-
-  constructor(descriptor: number, seeksEnd: boolean) {
-    this.descriptor = descriptor;
-    this.seeksEnd = seeksEnd;
-  }
-
-  private get position(): number | null {
-    return this.seeksEnd ? this.size : null;
-  }
-
-  get size(): number {
-    return fs.fstatSync(this.descriptor).size;
-  }
-
-  write(bytes: Uint8Array, start: number, end: number): number {
-    const length = Math.min(end - start, MAX_BYTES_AT_ONCE);
-    return progress(fs.writeSync(this.descriptor, bytes, start, length, this.position), length);
-  }
-
-  writeAsync(bytes: Uint8Array, start: number, end: number): Promise<number> {
-    const length = Math.min(end - start, MAX_BYTES_AT_ONCE);
-    return this.during(async () => {
-      const result = await asyncFs.write(this.descriptor, bytes, start, length, this.position);
-      return progress(result.bytesWritten, length);
-    });
-  }
-
-  truncate(size: number): void {
-    fs.ftruncateSync(this.descriptor, size);
-  }
-
-  sync(): void {
-    fs.fdatasyncSync(this.descriptor);
-  }
-
-  syncAsync(): Promise<void> {
-    return this.during(() => asyncFs.fdatasync(this.descriptor));
-  }
-
-  close(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    if (this.busy === 0) fs.closeSync(this.descriptor);
-  }
-
-  async closeAsync(): Promise<void> {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    if (this.busy === 0) await asyncFs.close(this.descriptor);
-  }
-
-  /** Keeps the descriptor open until `work` is done: after closing, its number may belong to another file. */
-  private async during<T>(work: () => Promise<T>): Promise<T> {
-    this.busy++;
-    try {
-      return await work();
-    } finally {
-      if (--this.busy === 0 && this.isClosed) await asyncFs.close(this.descriptor);
-    }
-  }
-}
-
-/** write(2) may take no byte and report no error. That counts as a full disk, or the caller would retry forever. */
-function progress(written: number, length: number): number {
-  if (written > 0 || length === 0) return written;
-  throw Object.assign(new Error('ENOSPC: no byte was written'), { code: 'ENOSPC' });
+/** A name for a file that will replace another. It is unique even among servers of the same process. */
+export function newTemporaryName(kind: string, ending: string): string {
+  return `temp-${kind}${process.pid}.${randomBytes(4).toString('hex')}.${ending}`;
 }
 
 /** Writes all of `bytes`, in as many calls as needed. */
@@ -239,15 +114,15 @@ export function writeWhole(file: DiskFile, bytes: Uint8Array): void {
 }
 
 /** Opens a file for `work`, and closes it even if that throws. */
-export function withFile(
+export function withFile<T>(
   disk: Disk,
   path: string,
   flags: OpenFlags,
-  work: (file: DiskFile) => void,
-): void {
+  work: (file: DiskFile) => T,
+): T {
   const file = disk.open(path, flags);
   try {
-    work(file);
+    return work(file);
   } finally {
     file.close();
   }
@@ -268,67 +143,94 @@ export async function withFileAsync(
   }
 }
 
-/** Deletes a file that may not be there. */
-export function removeQuietly(disk: Disk, path: string): void {
+/** Closes a file whose contents are synced, or not needed. The system closes it even if it reports an error. */
+export function closeQuietly(file: DiskFile): void {
+  try {
+    file.close();
+  } catch {
+    // Nothing depends on the result.
+  }
+}
+
+/** Deletes a file that may not be there. Returns whether it is gone. */
+export function removeQuietly(disk: Disk, path: string): boolean {
   try {
     disk.remove(path);
-  } catch {
-    // The file does not exist.
+    return true;
+  } catch (error) {
+    return codeOf(error) === 'ENOENT';
   }
+}
+
+/** The result of `read`; null if the file is missing. */
+export function unlessMissing<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return null;
+    throw error;
+  }
+}
+
+/** As `Disk.stat`, for a file that must exist. */
+export function existing(disk: Disk, path: string): FileStats {
+  const stats = disk.stat(path);
+  if (stats !== null) return stats;
+  throw Object.assign(new Error(`ENOENT: ${path} is missing`), { code: 'ENOENT', path });
+}
+
+interface FolderOptions {
+  /** Whether it is deleted at exit, so that nothing has to be synced. */
+  readonly isTemporary?: boolean;
+  /** Whether to sync the name of an existing directory even if it has files, which may have just been copied. */
+  readonly syncsExisting?: boolean;
+  readonly mode?: number;
 }
 
 /**
- * Reads `length` bytes into `bytes` from `start` on; fewer only at the end of the file. Use it in place of
- * `fs.readSync`: read(2) may return a part, or fail with EINTR, which libuv retries for every call but this one.
- *
- * @param position - In the file; null for the descriptor's own.
- * @returns How many bytes were read.
+ * Creates a directory and its missing parents, and syncs each new name before it creates the next. So after an
+ * interruption only the last name may be unsynced, and that directory is empty.
  */
-export function readFully(
-  descriptor: number,
-  bytes: Uint8Array,
-  start: number,
-  length: number,
-  position: number | null,
-): number {
-  let done = 0;
-  while (done < length) {
-    const wanted = Math.min(length - done, MAX_BYTES_AT_ONCE);
-    const from = position === null ? null : position + done;
+export function makeFolders(disk: Disk, path: string, options: FolderOptions = {}): void {
+  const { isTemporary = false, mode = 0o777, syncsExisting = false } = options;
+  const parent = dirname(path);
+  const stats = disk.stat(path);
+  if (stats === null) {
+    if (parent !== path) makeFolders(disk, parent, { isTemporary });
     try {
-      const count = fs.readSync(descriptor, bytes, start + done, wanted, from);
-      if (count === 0) break;
-      done += count;
+      disk.makeFolder(path, mode);
     } catch (error) {
-      if (codeOf(error) !== 'EINTR') throw error;
+      // Another process may have been faster.
+      if (codeOf(error) !== 'EEXIST' || !disk.stat(path)?.isDirectory) throw error;
     }
+    if (!isTemporary) disk.syncFolder(parent);
+    return;
   }
-  return done;
-}
-
-/** The first `count` bytes of a file as a byte string; fewer if the file is shorter. */
-export function readHead(path: string, count: number): string {
-  const descriptor = fs.openSync(path, 'r');
+  if (!stats.isDirectory) throw Object.assign(new Error(path), { code: 'ENOTDIR', path });
   try {
-    const bytes = Buffer.alloc(count);
-    return bytes.toString('latin1', 0, readFully(descriptor, bytes, 0, count, 0));
-  } finally {
-    fs.closeSync(descriptor);
+    if (syncsExisting || (!isTemporary && disk.list(path).length === 0)) disk.syncFolder(parent);
+  } catch (error) {
+    // Somebody else has made it, perhaps as a mount point.
+    if (!['EACCES', 'EPERM', 'EROFS', 'ERR_ACCESS_DENIED'].includes(codeOf(error))) throw error;
   }
 }
 
-/** As `fs.readFileSync`, which fails on EINTR. Also reads pipes, and files that do not know their size. */
-export function readWholeFile(path: string): Buffer {
-  const descriptor = fs.openSync(path, 'r');
-  try {
+/** The first `count` bytes of a file; fewer if the file is shorter. */
+export function readHead(disk: Disk, path: string, count: number): Buffer {
+  const bytes = Buffer.alloc(count);
+  const length = withFile(disk, path, 'r', (file) => file.read(bytes, 0, count, 0));
+  return bytes.subarray(0, length);
+}
+
+/** Also reads pipes, and files that do not know their size. */
+export function readWholeFile(disk: Disk, path: string): Buffer {
+  return withFile(disk, path, 'r', (file) => {
     const pieces: Buffer[] = [];
     for (;;) {
       const piece = Buffer.allocUnsafe(PIECE_BYTES);
-      const count = readFully(descriptor, piece, 0, PIECE_BYTES, null);
+      const count = file.read(piece, 0, PIECE_BYTES, null);
       pieces.push(piece.subarray(0, count));
       if (count < PIECE_BYTES) return Buffer.concat(pieces);
     }
-  } finally {
-    fs.closeSync(descriptor);
-  }
+  });
 }

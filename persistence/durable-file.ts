@@ -6,7 +6,7 @@
  */
 import { dirname } from 'node:path';
 import { isError } from '../protocol/thrown.js';
-import { type Disk, type DiskFile, removeQuietly, withFileAsync, writeWhole } from './disk.js';
+import { closeQuietly, type Disk, type DiskFile, withFileAsync, writeWhole } from './disk.js';
 import type { SnapshotSink } from './snapshot.js';
 
 /** The step at which the operating system reported an error. */
@@ -35,7 +35,7 @@ const FULL_BYTES = 4 * 1024 * 1024;
 
 export interface FileOptions {
   readonly disk: Disk;
-  /** Path of the file until it is complete. */
+  /** Path of the file until it is complete. It is never used again. */
   readonly temporaryPath: string;
   /** `rdb-save-incremental-fsync`: sync while writing rather than only at the end. */
   readonly syncsInPieces: boolean;
@@ -121,12 +121,8 @@ export class BlockingFile implements SnapshotSink {
 
   /** Deletes the file. To be called after any failure. */
   discard(): void {
-    try {
-      this.file.close();
-    } catch {
-      // The contents are not needed.
-    }
-    removeQuietly(this.options.disk, this.options.temporaryPath);
+    closeQuietly(this.file);
+    this.options.disk.discard(this.options.temporaryPath);
   }
 }
 
@@ -137,6 +133,8 @@ export class BlockingFile implements SnapshotSink {
  * nothing can leave the file open.
  */
 export class BackgroundFile implements SnapshotTarget {
+  /** Number of bytes that it was given. */
+  size = 0;
   private readonly onFailure: (failure: FileFailure) => void;
   private readonly options: FileOptions;
   private readonly queue: Uint8Array[] = [];
@@ -166,6 +164,7 @@ export class BackgroundFile implements SnapshotTarget {
   write(bytes: Uint8Array): void {
     if (this.isDiscarded || this.failure !== null) return;
     this.queue.push(bytes);
+    this.size += bytes.length;
     this.queuedBytes += bytes.length;
     this.wake();
   }
@@ -193,7 +192,7 @@ export class BackgroundFile implements SnapshotTarget {
       step = 'directory';
       await disk.syncFolderAsync(dirname(path));
     } catch (error) {
-      removeQuietly(disk, temporaryPath);
+      disk.discard(temporaryPath);
       throw new FileFailure(step, error);
     }
   }
@@ -203,7 +202,7 @@ export class BackgroundFile implements SnapshotTarget {
     if (this.isDiscarded) return;
     this.isDiscarded = true;
     this.forgetQueue();
-    removeQuietly(this.options.disk, this.options.temporaryPath);
+    this.options.disk.discard(this.options.temporaryPath);
     this.wake();
   }
 
@@ -215,11 +214,11 @@ export class BackgroundFile implements SnapshotTarget {
       await withFileAsync(disk, temporaryPath, 'w', (file) => {
         step = 'write';
         // Opening may have created the file after `discard` removed it.
-        if (this.isDiscarded) removeQuietly(disk, temporaryPath);
+        if (this.isDiscarded) disk.discard(temporaryPath);
         return this.writeQueue(file);
       });
     } catch (error) {
-      removeQuietly(disk, temporaryPath);
+      disk.discard(temporaryPath);
       this.fail(new FileFailure(step, error));
     }
   }

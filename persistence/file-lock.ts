@@ -8,19 +8,12 @@
  * temporary files as they open it. Valkey sees none of these.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import {
-  closeSync,
-  constants,
-  openSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  statSync,
-} from 'node:fs';
+import { closeSync, constants, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { codeOf } from '../protocol/thrown.js';
+import { type Disk, existing } from './disk.js';
 
 /**
  * Length of a socket's longest name, in bytes. Names are padded to it, since only some versions of Node do so
@@ -36,8 +29,13 @@ const UNKNOWN_HOLDER = 'another process';
 type Attempt = { readonly holder: string } | { readonly release: () => void };
 
 export class FileLock {
+  private readonly disk: Disk;
   private name = '';
   private unlock: (() => void) | null = null;
+
+  constructor(disk: Disk) {
+    this.disk = disk;
+  }
 
   /**
    * Takes the lock and releases the previous one. Does nothing when this lock is already held.
@@ -45,9 +43,10 @@ export class FileLock {
    * @param directory - Where the files are. Two paths to the same directory give the same lock.
    * @param files - Distinguishes these files from others in the directory.
    * @returns Who holds the lock, for the log; null when it was taken.
+   * @throws {Error} The system's error, if the directory cannot be found.
    */
   take(directory: string, files: string): string | null {
-    const name = nameOf(directory, files);
+    const name = nameOf(existing(this.disk, directory).id, files);
     if (name === this.name) return null;
     const attempt = /^darwin$|bsd$/.test(process.platform)
       ? lockByOpening(name)
@@ -101,9 +100,8 @@ function lockByOpening(name: string): Attempt {
   }
 }
 
-function nameOf(directory: string, files: string): string {
-  const { dev, ino } = statSync(directory, { bigint: true });
-  const hash = createHash('sha256').update(`${dev} ${ino} ${files}`).digest('hex');
+function nameOf(directoryId: string, files: string): string {
+  const hash = createHash('sha256').update(`${directoryId} ${files}`).digest('hex');
   return `valkey-ts-files-${hash}`.padEnd(NAME_BYTES, '-');
 }
 

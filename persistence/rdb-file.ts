@@ -7,7 +7,7 @@
 import { FrameError, type FrameReader } from './compressed/frame.js';
 import { readLz4Frame } from './compressed/lz4.js';
 import { readZstdFrame } from './compressed/zstd.js';
-import { readFully } from './disk.js';
+import type { DiskFile } from './disk.js';
 import { RdbFailure, type RdbLoader } from './rdb-load.js';
 
 const ENVELOPE_MAGIC = 'VCS';
@@ -27,7 +27,7 @@ export class RdbFile {
   /** How much of the file was read. When the loader is done: where the RDB ends. */
   offset = 0;
 
-  private readonly descriptor: number;
+  private readonly file: DiskFile;
   private readonly frame: Generator<Uint8Array, boolean> | null = null;
   private isFrameRead = false;
   /** The bytes that were read or decoded, and have not been given to the loader. */
@@ -37,8 +37,8 @@ export class RdbFile {
    * @param verifies - Whether the checksums of a frame are verified.
    * @throws {RdbFailure} For an envelope that is not known.
    */
-  constructor(descriptor: number, verifies: boolean) {
-    this.descriptor = descriptor;
+  constructor(file: DiskFile, verifies: boolean) {
+    this.file = file;
     const envelope = Buffer.alloc(ENVELOPE_BYTES);
     const count = this.read(envelope);
     if (!envelope.toString('latin1').startsWith(ENVELOPE_MAGIC)) {
@@ -79,7 +79,7 @@ export class RdbFile {
   }
 
   private read(into: Uint8Array): number {
-    const count = readFully(this.descriptor, into, 0, into.length, null);
+    const count = this.file.read(into, 0, into.length, null);
     this.offset += count;
     return count;
   }

@@ -1,27 +1,12 @@
 /** Replaces a file of settings or a backup, which may hold secrets: atomically, durably, and with the access rights it had. */
-import { randomUUID } from 'node:crypto';
-import {
-  closeSync,
-  fchmodSync,
-  fchownSync,
-  fstatSync,
-  fsyncSync,
-  openSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
-import { SystemDisk } from './disk.js';
+import { dirname, join } from 'node:path';
+import { closeQuietly, type Disk, type DiskFile, newTemporaryName, writeWhole } from './disk.js';
 import { FileFailure, type FileStep } from './durable-file.js';
-import { isSpecialFile, NOT_A_REGULAR_FILE } from './special-file.js';
+import { NOT_A_REGULAR_FILE } from './special-file.js';
 
 /** Replaces or creates a file in one step: see `FileReplacement`. @param text - A byte string. */
-export function replaceFile(path: string, text: string): void {
-  const file = new FileReplacement(path);
+export function replaceFile(disk: Disk, path: string, text: string): void {
+  const file = new FileReplacement(disk, path);
   file.write(Buffer.from(text, 'latin1'));
   file.commit();
 }
@@ -33,47 +18,51 @@ export function replaceFile(path: string, text: string): void {
  * directory failed.
  */
 export class FileReplacement {
+  private readonly disk: Disk;
   private target: string;
-  private temporary: string | undefined;
-  /** -1 unless the temporary file is open. */
-  private descriptor = -1;
+  private temporary: { readonly path: string; readonly file: DiskFile } | null = null;
 
-  constructor(path: string) {
+  constructor(disk: Disk, path: string) {
+    this.disk = disk;
     this.target = path;
     this.attempt('open', () => {
-      if (isSpecialFile(path)) throw new Error(NOT_A_REGULAR_FILE);
-      const before = statSync(path, { throwIfNoEntry: false });
-      if (before) this.target = realpathSync(path);
-      const name = `${this.target}-${randomUUID()}.tmp`;
-      this.descriptor = openSync(name, 'wx', before ? 0o600 : 0o644);
-      this.temporary = name;
-      if (before) copyAccess(this.descriptor, before);
+      const before = disk.stat(path);
+      if (disk.isSpecial(path) || (before && !before.isFile && !before.isDirectory))
+        throw new Error(NOT_A_REGULAR_FILE);
+      if (before) this.target = disk.realPath(path);
+      const name = join(dirname(this.target), newTemporaryName('', 'tmp'));
+      this.temporary = { path: name, file: disk.open(name, 'wx', before ? 0o600 : 0o644) };
+      if (before) this.temporary.file.copyAccess(before);
     });
   }
 
   write(bytes: Uint8Array): void {
-    this.attempt('write', () => writeFileSync(this.descriptor, bytes));
+    this.attempt('write', () => writeWhole(this.opened.file, bytes));
   }
 
   commit(): void {
+    const { disk, opened, target } = this;
     this.attempt('write', () => {
-      fsyncSync(this.descriptor);
-      this.close();
+      opened.file.sync();
+      opened.file.close();
     });
-    this.attempt('rename', () => renameSync(this.temporary as string, this.target));
-    this.attempt('directory', () => new SystemDisk().syncFolder(dirname(this.target)));
+    this.attempt('rename', () => disk.rename(opened.path, target));
+    this.temporary = null;
+    this.attempt('directory', () => disk.syncFolder(dirname(target)));
   }
 
   /** Has no effect after `commit`. */
   discard(): void {
-    succeeds(() => this.close());
-    if (this.temporary !== undefined) rmSync(this.temporary, { force: true });
+    const { temporary } = this;
+    if (temporary === null) return;
+    this.temporary = null;
+    closeQuietly(temporary.file);
+    this.disk.discard(temporary.path);
   }
 
-  private close(): void {
-    const { descriptor } = this;
-    this.descriptor = -1;
-    if (descriptor >= 0) closeSync(descriptor);
+  private get opened(): { readonly path: string; readonly file: DiskFile } {
+    if (this.temporary === null) throw new Error('The file is committed or discarded');
+    return this.temporary;
   }
 
   private attempt(step: FileStep, work: () => void): void {
@@ -83,23 +72,5 @@ export class FileReplacement {
       this.discard();
       throw new FileFailure(step, error);
     }
-  }
-}
-
-/** Gives a file the owner, group and mode of another, as far as this process and the file system allow. */
-export function copyAccess(file: number, { uid, gid, mode }: Stats): void {
-  const own = fstatSync(file);
-  const hasGroup = own.gid === gid || succeeds(() => fchownSync(file, own.uid, gid));
-  // If the group could not be set, the file's new group gets no access. FAT and SMB may have no modes at all.
-  succeeds(() => fchmodSync(file, hasGroup ? mode & 0o777 : mode & 0o707));
-  if (own.uid !== uid) succeeds(() => fchownSync(file, uid, -1));
-}
-
-function succeeds(work: () => void): boolean {
-  try {
-    work();
-    return true;
-  } catch {
-    return false;
   }
 }

@@ -38,3 +38,16 @@ export function systemErrorText(error: unknown): string {
   if (!isError(error)) return String(error);
   return TEXTS[codeOf(error)] ?? error.message;
 }
+
+/** As `systemErrorText`, after the path of the file if the error has one. */
+export function fileErrorText(error: unknown): string {
+  const path = pathOf(error);
+  return `${path === undefined ? '' : `${path}: `}${systemErrorText(error)}`;
+}
+
+/** The file of an error that `Disk` threw; undefined for other errors. */
+export function pathOf(error: unknown): string | undefined {
+  return isError(error) && 'path' in error && typeof error.path === 'string'
+    ? error.path
+    : undefined;
+}

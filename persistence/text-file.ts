@@ -5,7 +5,8 @@
  * character per byte) with LF line ends. What looks like a slip but could be meant is reported by `suspicionIn`.
  */
 import { isUtf8 } from 'node:buffer';
-import { readWholeFile } from './disk.js';
+import { type Disk, readWholeFile, unlessMissing } from './disk.js';
+import { SystemDisk } from './system-disk.js';
 
 /** One line, without the blanks around it. */
 export interface TextLine {
@@ -18,8 +19,14 @@ export interface TextLine {
 const QUOTED = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/gs;
 
 /** @throws {Error} The system's error. */
-export function readTextFile(path: string): string {
-  return cleanText(readWholeFile(path));
+export function readTextFile(path: string, disk: Disk = new SystemDisk()): string {
+  return cleanText(readWholeFile(disk, path));
+}
+
+/** The text of a file that is about to be replaced; empty if it is missing. @throws {Error} The system's error. */
+export function presentText(disk: Disk, path: string): string {
+  // Reading a pipe would block. `replaceFile` rejects it.
+  return disk.isSpecial(path) ? '' : (unlessMissing(() => readTextFile(path, disk)) ?? '');
 }
 
 /** Turns UTF-16 into UTF-8, and every line end into LF. Drops byte order marks and the end-of-file mark of DOS. */

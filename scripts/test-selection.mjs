@@ -27,6 +27,7 @@ export const needsOwnProcess = among([
   'docs/snippets',
   'modules/search-heap',
   'persistence/large-keys',
+  'server/disk-sweep/sweep',
   'server/fault-sweep/sweep',
   'server/http/rest/libraries',
   'server/keyspace/cache-churn',

@@ -33,10 +33,12 @@ export class ServerLifecycle implements Lifecycle {
    * Loads the AOF or the RDB file, and then serves. Until then clients get LOADING. Valkey: loadDataFromDisk.
    *
    * @throws {LoadFailure} When the data cannot be loaded. The reason is logged.
-   * @throws {StartRefused} When the AOF cannot be written.
+   * @throws {StartRefused} When another file cannot be read, or the AOF cannot be written.
    */
   async startFromDisk(): Promise<void> {
-    const { aof, context, keyspaceHooks, loading, primaryLink } = this.server;
+    const { aof, context, keyspaceHooks, loading, missingData, primaryLink } = this.server;
+    // Before the AOF, whose repair is the first change: a startup that cannot read a file changes none.
+    missingData.readMarker();
     if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
     removeStaleFiles(context);
     primaryLink.recallMissingData();

@@ -372,6 +372,77 @@ t.test('time is handed in: only the clocks read it', async (t) => {
   t.strictSame(linesWith(/(?<!\bsocket\.)\b(setTimeout|setInterval)\((?!\w+: )/, files), []);
 });
 
+/** The sources that may import `node:fs`, because they implement `Disk` or touch no stored state. */
+const FILE_USERS = {
+  'the implementation of Disk': [
+    'persistence/special-file.ts',
+    'persistence/system-disk.ts',
+    'server/in-process/guarded-disk.ts',
+  ],
+  'the operating system: /proc, /etc, sockets and locks': [
+    'persistence/file-lock.ts',
+    'server/config/startup-checks.ts',
+    'server/context/sockets.ts',
+    'server/metrics/thread-time.ts',
+    'server/network/listener.ts',
+    'server/network/open-ports.ts',
+    'server/network/system-groups.ts',
+    'server/program/health-socket.ts',
+    'server/program/io-threads.ts',
+    'server/program/launch-child.ts',
+    'server/program/oom-score.ts',
+    'server/program/pid-file.ts',
+    'server/program/process-name.ts',
+  ],
+  'logs and reports': [
+    'server/config/file.ts',
+    'server/in-process/report/',
+    'server/log/',
+    'server/program/standard-streams.ts',
+    'server/program/syslog.ts',
+  ],
+  'our own code': [
+    'scripting/compiler/parser-files.ts',
+    'server/context/own-binary.ts',
+    'server/context/own-files.ts',
+    'server/program/compiled-script.ts',
+  ],
+  'checks of arguments, and files that a server never writes': [
+    'server/config/parameters/composite.ts',
+    'server/program/exec/split-arguments.ts',
+    'server/program/switches.ts',
+    'server/sentinel/service.ts',
+    'server/tls/',
+  ],
+  'the client, and the files of a project': ['server/program/cli/', 'server/program/init/'],
+  'the run directory of exec, which is deleted at exit': [
+    ...['environment', 'exec', 'isolation', 'node-wrapper', 'programs', 'setup'].map(
+      (name) => `server/program/exec/${name}.ts`,
+    ),
+    'server/redirect/',
+    'server/testing/loading/main-realm.ts',
+  ],
+};
+
+t.test('stored state is handed in: only `Disk` reads and writes it', async (t) => {
+  const allowed = Object.values(FILE_USERS).flat();
+  const users = SOURCES.filter((file) => /'(node:)?fs(\/promises)?'/.test(read(file)));
+  const isUnder = (file: string) => (path: string) => file.startsWith(path);
+  t.strictSame(
+    users.filter((file) => !allowed.some(isUnder(file))),
+    [],
+  );
+  t.strictSame(
+    allowed.filter((path) => !users.some((file) => isUnder(file)(path))),
+    [],
+    'each exemption is needed',
+  );
+  // These deal with stored state too, so they may import only this much.
+  const importsOfFs = (file: string) => /^import \{ (.*) \} from 'node:fs'/m.exec(read(file))?.[1];
+  t.equal(importsOfFs('server/config/file.ts'), 'closeSync');
+  t.equal(importsOfFs('server/sentinel/service.ts'), 'accessSync, constants');
+});
+
 t.test('chance is handed in: nothing asks Math for it', async (t) => {
   t.strictSame(linesWith(/\bMath\.random\b/, SOURCES), []);
 });

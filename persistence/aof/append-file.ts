@@ -1,6 +1,5 @@
 /** A file that is only ever appended to. */
-import { dirname } from 'node:path';
-import type { Disk, DiskFile } from '../disk.js';
+import { closeQuietly, type Disk, type DiskFile, type DiskFolder } from '../disk.js';
 
 export interface AppendFile {
   /**
@@ -19,29 +18,39 @@ export interface AppendFile {
 }
 
 export class DiskAppendFile implements AppendFile {
-  private readonly disk: Disk;
-  private readonly folder: string;
+  /** Its size when it was opened. */
+  readonly initialBytes: number;
   private readonly file: DiskFile;
-  /** Whether the file's name and the manifest that lists it are on disk. Without them its contents are lost. */
-  private isNameSynced = false;
+  /** Set until the manifest that lists the file is on disk. Without that, its contents are lost. */
+  private naming: { readonly folder: DiskFolder; readonly synced: Promise<void> } | null = null;
 
   /** @param flags - `a` to append, `w` to truncate first. @throws {Error} When the file cannot be opened. */
   constructor(disk: Disk, path: string, flags: 'a' | 'w') {
-    this.disk = disk;
-    this.folder = dirname(path);
     // Opened for appending in either case, so that writing after a truncation leaves no hole.
     this.file = disk.open(path, 'a');
-    if (flags === 'a') return;
     try {
-      this.truncate(0);
+      if (flags === 'w') this.truncate(0);
+      this.initialBytes = flags === 'w' ? 0 : this.file.size;
     } catch (error) {
       this.close();
       throw error;
     }
   }
 
-  get size(): number {
-    return this.file.size;
+  /**
+   * Syncs the file's directory in the background, and closes that. Until then, each sync of the file includes it.
+   *
+   * @param onFailure - Is called before such a sync ends.
+   */
+  syncName(folder: DiskFolder, onFailure: (error: unknown) => void): void {
+    const synced = folder
+      .syncAsync()
+      .catch(onFailure)
+      .then(() => {
+        this.naming = null;
+        folder.close();
+      });
+    this.naming = { folder, synced };
   }
 
   write(bytes: Uint8Array, start: number, end: number): number {
@@ -53,26 +62,15 @@ export class DiskAppendFile implements AppendFile {
   }
 
   sync(): void {
-    if (!this.isNameSynced) this.disk.syncFolder(this.folder);
-    this.isNameSynced = true;
+    this.naming?.folder.sync();
     this.file.sync();
   }
 
   syncInBackground(done: (error: Error | null) => void): void {
-    this.syncAsync().then(() => done(null), done);
-  }
-
-  private async syncAsync(): Promise<void> {
-    const folder = this.isNameSynced ? null : this.disk.syncFolderAsync(this.folder);
-    await Promise.all([folder, this.file.syncAsync()]);
-    this.isNameSynced = true;
+    Promise.all([this.naming?.synced, this.file.syncAsync()]).then(() => done(null), done);
   }
 
   close(): void {
-    try {
-      this.file.close();
-    } catch {
-      // The system closes the file even if it reports an error, and what had to be on disk was synced before.
-    }
+    closeQuietly(this.file);
   }
 }

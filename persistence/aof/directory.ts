@@ -1,14 +1,19 @@
 /**
  * The directory of the AOF: the manifest and the files it lists. They are replaced so that a crash at any time leaves
  * either the old state or the new one.
+ *
+ * A method that cannot read the directory or a file throws the system's error.
  */
-import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { byteString, fromByteString, latin1 } from '../../protocol/bytes/bytes.js';
 import {
   type Disk,
+  type DiskFolder,
+  existing,
+  makeFolders,
   readWholeFile,
   removeQuietly,
+  unlessMissing,
   withFile,
   withFileAsync,
   writeWhole,
@@ -29,7 +34,7 @@ export interface AofNames {
 
 const TEMPORARY = 'temp-';
 /** Names that `stagedName` returns. */
-const STAGED = /^temp-next-[0-9]+\.manifest$/;
+const STAGED = /^temp-next-\d+((?:-[bi]\d+)*)\.manifest$/;
 /** Names that `setAside` gives. */
 const SET_ASIDE = /^(.+)\.unlisted(?:\.\d+)?$/;
 
@@ -56,9 +61,19 @@ export class AofDirectory {
     return `${TEMPORARY}${this.manifestName}`;
   }
 
-  /** Temporary name of the next manifest. Each number gives another name. */
-  stagedName(number: number): string {
-    return `temp-next-${number}.manifest`;
+  /**
+   * Temporary name of the next manifest. Each number gives another name.
+   *
+   * @param added - New files that will have data before it is adopted. While a file of this name exists, they are known
+   *   to be unfinished, and not those of a manifest that has lost a line.
+   */
+  stagedName(number: number, added: readonly AofFile[] = []): string {
+    return `temp-next-${number}${added.map((file) => `-${labelOf(file)}`).join('')}.manifest`;
+  }
+
+  /** An empty file of this name tells the next startup that an fsync has failed. */
+  get unsyncedName(): string {
+    return `${this.names.prefix}.unsynced`;
   }
 
   /** Name of the incremental file that is written until the first rewrite after `appendonly yes` is complete. */
@@ -71,27 +86,18 @@ export class AofDirectory {
     return join(this.path, fromByteString(name));
   }
 
-  /** Creates the directory if it does not exist. */
-  make(): void {
-    if (isFolder(this.path)) return;
-    if (existsSync(this.path)) {
-      throw Object.assign(new Error('Not a directory'), { code: 'ENOTDIR' });
-    }
-    this.disk.makeFolder(this.path);
-    this.disk.syncFolder(this.names.directory);
+  /** Creates the directory if it does not exist. @param syncsExisting - See `makeFolders`. */
+  make(syncsExisting: boolean): void {
+    makeFolders(this.disk, this.path, { mode: 0o755, syncsExisting });
   }
 
   has(name: string): boolean {
-    try {
-      return statSync(this.pathOf(name)).isFile();
-    } catch {
-      return false;
-    }
+    return this.disk.stat(this.pathOf(name))?.isFile === true;
   }
 
-  /** Size of a file, in bytes. @throws {Error} When it cannot be read. */
+  /** Size of a file, in bytes. */
   sizeOf(name: string): number {
-    return statSync(this.pathOf(name)).size;
+    return existing(this.disk, this.pathOf(name)).size;
   }
 
   /**
@@ -100,11 +106,7 @@ export class AofDirectory {
    */
   get oldFile(): string | null {
     const path = join(this.names.directory, fromByteString(this.names.prefix));
-    try {
-      return statSync(path).isFile() ? path : null;
-    } catch {
-      return null;
-    }
+    return this.disk.stat(path)?.isFile ? path : null;
   }
 
   /**
@@ -114,9 +116,8 @@ export class AofDirectory {
    * @throws {Error} When it cannot be read.
    */
   readManifest(): AofManifest {
-    const path = this.pathOf(this.manifestName);
-    if (!this.has(this.manifestName)) return new AofManifest();
-    return AofManifest.parse(readWholeFile(path).toString('latin1'));
+    const bytes = unlessMissing(() => readWholeFile(this.disk, this.pathOf(this.manifestName)));
+    return bytes === null ? new AofManifest() : AofManifest.parse(bytes.toString('latin1'));
   }
 
   /** The files that have the name of a base or an incremental file, in the order of their numbers. */
@@ -125,14 +126,19 @@ export class AofDirectory {
     return files.filter(({ name }) => this.has(name)).sort((a, b) => a.sequence - b.sequence);
   }
 
-  /** The names of those files that have data, but that the manifest on disk does not list. */
+  /** The names of those files that have data, but that the manifest on disk does not list, nor a staged one add. */
   unlisted(): string[] {
-    const names = this.namedFiles().flatMap(({ name }) => (this.sizeOf(name) > 0 ? name : []));
+    const added = this.entries().flatMap(labelsIn);
+    const files = this.notListed().filter((file) => !added.includes(labelOf(file)));
+    return files.flatMap(({ name }) => (this.sizeOf(name) > 0 ? name : []));
+  }
+
+  private notListed(): AofFile[] {
     try {
       const manifest = this.readManifest();
-      return names.filter((name) => !manifest.lists(name));
+      return this.namedFiles().filter(({ name }) => !manifest.lists(name));
     } catch (error) {
-      if (error instanceof ManifestError) return names;
+      if (error instanceof ManifestError) return this.namedFiles();
       throw error;
     }
   }
@@ -150,7 +156,10 @@ export class AofDirectory {
 
   /** Renames an unlisted file, so that no later file replaces it. @throws {StepError} */
   setAside(name: string): void {
-    const [path, kept] = [this.pathOf(name), unusedPath(`${this.pathOf(name)}.unlisted`)];
+    const [path, kept] = [
+      this.pathOf(name),
+      unusedPath(this.disk, `${this.pathOf(name)}.unlisted`),
+    ];
     attempt(`Can't rename the unlisted AOF file ${name}`, () => this.disk.rename(path, kept));
     this.sync();
     this.warn(
@@ -179,21 +188,14 @@ export class AofDirectory {
   }
 
   private entries(): string[] {
-    return isFolder(this.path) ? readdirSync(this.path).map(byteString) : [];
+    return this.disk.list(this.path).map(byteString);
   }
 
   /** Replaces the manifest durably. @throws {StepError} */
   writeManifest(manifest: AofManifest): void {
-    const { disk, temporaryManifestName: staged } = this;
+    const staged = this.temporaryManifestName;
     try {
-      attempt(openingManifest(staged), () =>
-        withFile(disk, this.pathOf(staged), 'w', (file) => {
-          writeWhole(file, latin1(manifest.toString()));
-          file.sync();
-        }),
-      );
-      // The files it lists must be on disk before it is.
-      this.sync();
+      this.stageNow(staged, manifest);
       this.adopt(staged);
     } catch (error) {
       this.remove(staged);
@@ -220,6 +222,23 @@ export class AofDirectory {
     await this.syncAsync();
   }
 
+  /** As `stage`, but blocks. @throws {StepError} */
+  stageNow(name: string, manifest: AofManifest): void {
+    attempt(openingManifest(name), () =>
+      withFile(this.disk, this.pathOf(name), 'w', (file) => {
+        writeWhole(file, latin1(manifest.toString()));
+        file.sync();
+      }),
+    );
+    // The files it lists must be on disk before it is.
+    this.sync();
+  }
+
+  /** Creates an empty file. @throws {StepError} */
+  touch(name: string): void {
+    attempt(`Can't create ${name}`, () => this.disk.open(this.pathOf(name), 'w').close());
+  }
+
   /** Replaces the manifest with a staged one. That is durable after `syncAsync`. @throws {StepError} */
   adopt(name: string): void {
     const { manifestName } = this;
@@ -235,6 +254,18 @@ export class AofDirectory {
   /** As `sync`, without blocking. @throws {StepError} */
   async syncAsync(): Promise<void> {
     await attemptAsync(this.syncing, () => this.disk.syncFolderAsync(this.path));
+  }
+
+  /** For a later sync, which then needs no free descriptor. @throws {StepError} */
+  open(): DiskFolder {
+    return attempt(this.syncing, () => this.disk.openFolder(this.path));
+  }
+
+  /** Syncs the files of a manifest and all names, which a process that was killed, or a copy, has left unsynced. */
+  syncAll({ files }: AofManifest): void {
+    for (const { name } of [...files, { name: this.manifestName }])
+      this.disk.syncFile(this.pathOf(name));
+    this.disk.syncFolder(this.path);
   }
 
   private get syncing(): string {
@@ -257,18 +288,36 @@ export class AofDirectory {
     attempt(step, () => this.disk.rename(path, target));
   }
 
-  /** Deletes the temporary files that a crash left behind. */
-  removeTemporary(): void {
+  /** Deletes what unfinished drafts have left behind. Returns whether all of that is gone. */
+  removeUnfinished(): boolean {
     const others = [this.temporaryManifestName, this.temporaryIncrementName];
-    for (const name of this.entries())
-      if (STAGED.test(name) || others.includes(name)) this.remove(name);
+    const left = this.entries().filter((name) => STAGED.test(name) || others.includes(name));
+    const added = left.flatMap(labelsIn);
+    const files = added.length === 0 ? [] : this.notListed();
+    const unfinished = files.flatMap((file) => (added.includes(labelOf(file)) ? file.name : []));
+    return this.removeDraft(unfinished, left);
   }
 
-  /** Deletes a file, and ignores errors. */
-  remove(name: string): void {
-    removeQuietly(this.disk, this.pathOf(name));
+  /** Returns whether all are gone. The staged manifests come last, also on disk, because they mark the files as unfinished. */
+  removeDraft(files: readonly string[], staged: readonly string[]): boolean {
+    if (!files.every((name) => this.remove(name))) return false;
+    try {
+      if (files.length > 0) this.sync();
+    } catch {
+      return false;
+    }
+    return staged.every((name) => this.remove(name));
+  }
+
+  /** Deletes a file. Returns whether it is gone. */
+  remove(name: string): boolean {
+    return removeQuietly(this.disk, this.pathOf(name));
   }
 }
+
+/** How the name of a staged manifest refers to a file. */
+const labelOf = ({ sequence, type }: AofFile) => `${type}${sequence}`;
+const labelsIn = (name: string) => STAGED.exec(name)?.[1]?.split('-').slice(1) ?? [];
 
 const openingManifest = (name: string) => `Can't open the AOF manifest file ${name}`;
 
@@ -288,13 +337,5 @@ async function attemptAsync(step: string, work: () => Promise<void>): Promise<vo
     await work();
   } catch (cause) {
     throw new StepError(step, { cause });
-  }
-}
-
-function isFolder(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return false;
   }
 }

@@ -6,78 +6,106 @@
  * names.
  */
 
+import type { DiskFolder } from '../disk.js';
 import type { DiskAppendFile } from './append-file.js';
 import type { AofDirectory } from './directory.js';
-import type { AofManifest } from './manifest.js';
+import type { AofFile, AofManifest } from './manifest.js';
 
 export class AofDraft {
   isDiscarded = false;
   readonly directory: AofDirectory;
+  private readonly number: number;
   private readonly names = new Set<string>();
   private file: DiskAppendFile | null = null;
-  private staged = '';
+  private folder: DiskFolder | null = null;
+  private staged: string;
 
-  constructor(directory: AofDirectory) {
+  /** @param number - It must never have been used before: a discarded manifest may still be on its way to disk. */
+  constructor(directory: AofDirectory, number: number) {
     this.directory = directory;
+    this.number = number;
+    this.staged = directory.stagedName(number);
   }
 
-  /** Creates an empty incremental file. @throws {StepError} */
-  createIncrement(name: string): void {
+  /** Marks new files as unfinished, before they get their names. @throws {StepError} */
+  announce(files: readonly AofFile[]): void {
+    const { directory, names } = this;
     // An unlisted file that cannot be set aside must not be deleted with the draft.
-    this.directory.vacate(name);
-    this.names.add(name);
+    for (const { name } of files) directory.vacate(name);
+    this.staged = directory.stagedName(this.number, files);
+    for (const { name } of files) names.add(name);
+    names.add(this.staged);
+    directory.touch(this.staged);
+  }
+
+  /** Creates an empty incremental file, which must be announced. @throws {StepError} */
+  createIncrement(name: string): void {
     this.file = this.directory.openIncrement(name, 'w');
   }
 
-  /** Returns the file made by `createIncrement`. The caller must close it. */
-  takeIncrement(): DiskAppendFile {
-    const { file } = this;
-    if (file === null) throw new Error('Cannot take a file: none was made');
-    this.file = null;
-    return file;
+  /** Opens the directory now, so that `takeIncrement` can sync it in the background. @throws {StepError} */
+  openFolder(): void {
+    this.folder = this.directory.open();
   }
 
-  /** Moves a file into the directory, or renames one there. @throws {StepError} */
-  moveIn(path: string, name: string): void {
-    this.directory.moveIn(path, name);
-    this.names.add(name);
+  /**
+   * Returns the file made by `createIncrement`. The caller must close it.
+   *
+   * @param onFailure - Is told if the sync of the directory fails: see `openFolder`.
+   */
+  takeIncrement(onFailure: (error: unknown) => void = () => {}): DiskAppendFile {
+    const { file, folder } = this;
+    if (file === null) throw new Error('Cannot take a file: none was made');
+    if (folder !== null) file.syncName(folder, onFailure);
+    this.file = null;
+    this.folder = null;
+    return file;
   }
 
   /**
    * Brings the manifest and the names of all files to disk, without blocking.
    *
-   * @param name - Temporary name of the manifest. It must never have been used before: an earlier, discarded
-   *   manifest may still be on its way to disk.
    * @param make - Makes the manifest. It is called again at the end, in case the state it starts from has changed.
    * @throws {StepError}
    */
-  async stage(name: string, make: () => AofManifest): Promise<void> {
-    this.names.add(name);
-    this.staged = name;
-    for (let written = ''; !this.isDiscarded; ) {
-      const manifest = make();
-      if (manifest.toString() === written) return;
-      written = manifest.toString();
-      await this.directory.stage(name, manifest);
+  async stage(make: () => AofManifest): Promise<void> {
+    const { directory, staged } = this;
+    this.names.add(staged);
+    try {
+      for (let written = ''; !this.isDiscarded; ) {
+        const manifest = make();
+        if (manifest.toString() === written) return;
+        written = manifest.toString();
+        await directory.stage(staged, manifest);
+      }
+    } finally {
+      // The file may have been created after `discard` deleted it.
+      if (this.isDiscarded) directory.remove(staged);
     }
-    // The file may have been created after `discard` deleted it.
-    this.directory.remove(name);
+  }
+
+  /** As `stage`, but blocks. @throws {StepError} */
+  stageNow(manifest: AofManifest): void {
+    this.names.add(this.staged);
+    this.directory.stageNow(this.staged, manifest);
   }
 
   /** Replaces the current manifest with the staged one. The draft is now the state. @throws {StepError} */
   adopt(): void {
     this.directory.adopt(this.staged);
     this.names.clear();
+    this.staged = this.directory.stagedName(this.number);
   }
 
-  /** Closes and deletes the files. */
+  /** Closes and deletes the files. `AofDirectory.removeUnfinished` finds those that cannot be deleted now. */
   discard(): void {
+    const { directory, names, staged } = this;
     this.isDiscarded = true;
     this.file?.close();
     this.file = null;
-    // The staged manifest comes last, because it marks the other files as unfinished.
-    for (const name of this.names) if (name !== this.staged) this.directory.remove(name);
-    if (this.names.has(this.staged)) this.directory.remove(this.staged);
-    this.names.clear();
+    this.folder?.close();
+    this.folder = null;
+    if (names.delete(staged)) directory.removeDraft([...names], [staged]);
+    names.clear();
   }
 }

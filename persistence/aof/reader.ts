@@ -8,10 +8,9 @@
  * Lines that begin with # are annotations and are skipped, but a timestamp among them can end the reading.
  */
 
-import { closeSync, fstatSync, openSync } from 'node:fs';
 import { withView } from '../../protocol/bytes/byte-views.js';
 import { Request } from '../../protocol/request.js';
-import { readFully } from '../disk.js';
+import type { DiskFile } from '../disk.js';
 
 export const AofRead = { request: 0, end: 1, truncated: 2, invalid: 3, laterTimestamp: 4 } as const;
 export type AofRead = (typeof AofRead)[keyof typeof AofRead];
@@ -42,7 +41,7 @@ export class AofReader {
   hasTimestamps = false;
 
   private readonly untilSeconds: number;
-  private readonly descriptor: number;
+  private readonly file: DiskFile;
   private readonly endsInZeros: boolean;
   private buffer = withView(Buffer.allocUnsafe(CHUNK_BYTES));
   /** The bytes read but not parsed are `buffer[at, end)`. */
@@ -58,10 +57,10 @@ export class AofReader {
    * @param untilSeconds - Reading ends before the first timestamp annotation that is later.
    * @throws {Error} When the file cannot be read.
    */
-  constructor(path: string, offset = 0, untilSeconds = Number.POSITIVE_INFINITY) {
+  constructor(file: DiskFile, offset = 0, untilSeconds = Number.POSITIVE_INFINITY) {
     this.untilSeconds = untilSeconds;
-    this.descriptor = openSync(path, 'r');
-    const { size } = fstatSync(this.descriptor);
+    this.file = file;
+    const { size } = file;
     this.fileBytes = this.withoutZeros(offset, size);
     this.endsInZeros = this.fileBytes < size;
     this.origin = offset;
@@ -76,10 +75,6 @@ export class AofReader {
   get annotationBefore(): { readonly text: string; readonly offset: number } | null {
     const { annotation } = this;
     return annotation.offset + annotation.text.length === this.offset ? annotation : null;
-  }
-
-  close(): void {
-    closeSync(this.descriptor);
   }
 
   /** Returns the next bytes of the file, at most `count`, without skipping them. */
@@ -107,10 +102,10 @@ export class AofReader {
    * checked.
    */
   private withoutZeros(start: number, size: number): number {
-    const { buffer, descriptor } = this;
+    const { buffer, file } = this;
     for (let end = size; end > start; ) {
       const from = Math.max(start, end - buffer.length);
-      let length = readFully(descriptor, buffer, 0, end - from, from);
+      let length = file.read(buffer, 0, end - from, from);
       while (length > 0 && buffer[length - 1] === 0) length--;
       if (length > 0) return from + length;
       end = from;
@@ -204,10 +199,10 @@ export class AofReader {
       this.at = 0;
     }
     if (this.end === this.buffer.length) this.widen(this.end * 2);
-    const { descriptor, buffer, end } = this;
+    const { file, buffer, end } = this;
     const from = this.origin + end;
     const count = Math.min(buffer.length - end, this.fileBytes - from);
-    const read = count > 0 ? readFully(descriptor, buffer, end, count, from) : 0;
+    const read = count > 0 ? file.read(buffer, end, count, from) : 0;
     this.end += read;
     return read > 0;
   }

@@ -11,6 +11,8 @@
  *
  * What could not be written stays in the buffer and is tried again. A long transaction is written before it is
  * complete, as buffering it would take its memory again.
+ *
+ * A failed fsync is not tried again, because the system may have dropped the bytes. The host must replace the files.
  */
 import { blockThread } from '../../datatypes/event-loop.js';
 import { integerLength } from '../../protocol/bytes/numbers.js';
@@ -46,6 +48,8 @@ export interface AofWriterHost {
   scheduleFlush(): void;
   /** `syncedOffset` has grown. */
   synced(): void;
+  /** `syncError` has been set. */
+  syncFailed(): void;
 }
 
 /** The server must exit, as it cannot keep the guarantee of `appendfsync always`. The message is for the log. */
@@ -68,11 +72,11 @@ export class AofWriter implements PropagationSink {
   appendedBytes = 0;
   /** Number of writes that found an fsync unfinished for two seconds: `aof_delayed_fsync`. */
   delayedSyncs = 0;
-  /** Number of unfinished fsyncs in the background. */
+  /** Number of unfinished fsyncs in the background: at most one. */
   pendingSyncs = 0;
   /** Error of the last write; null after success. */
   writeError: string | null = null;
-  /** Error of the last background fsync; null after success. */
+  /** The error of the first fsync that failed. No later one counts, until `reset`. */
   syncError: string | null = null;
   /** Delay added to each write, in ms: DEBUG AOF-FLUSH-SLEEP. */
   flushDelayMs = 0;
@@ -89,6 +93,10 @@ export class AofWriter implements PropagationSink {
   /** The replication offsets up to which the changes were written to the file, and are certainly on disk. */
   private offsetWritten = 0;
   private offsetSynced = 0;
+  /** The offset up to which an fsync has succeeded. Of fsyncs that overlap, only one reports an error, so it counts when all have ended. */
+  private offsetCovered = 0;
+  /** Called when the fsync in the background has ended. */
+  private readonly afterSyncs: (() => void)[] = [];
   /** Number of truncations. An fsync that began before one does not cover what was written after it. */
   private truncations = 0;
   private syncedAtMs = 0;
@@ -111,7 +119,7 @@ export class AofWriter implements PropagationSink {
   /** The replication offset up to which all changes are on disk. */
   get syncedOffset(): number {
     // The offset also advances by requests that go to replicas only, such as PING and PUBLISH.
-    return this.isIdle ? this.host.offset() : this.offsetSynced;
+    return this.isIdle && this.pendingSyncs === 0 ? this.host.offset() : this.offsetSynced;
   }
 
   get bufferedBytes(): number {
@@ -124,7 +132,7 @@ export class AofWriter implements PropagationSink {
   }
 
   /**
-   * Writes to `file` from now on, which has `size` bytes already. The contents of the previous file must be on disk.
+   * Writes to `file` from now on, which has `size` bytes already. These and the previous file must be on disk.
    */
   open(file: AppendFile, size: number): void {
     this.close();
@@ -140,18 +148,16 @@ export class AofWriter implements PropagationSink {
    * whether all of it is on disk.
    */
   seal(): boolean {
-    try {
-      if (!this.isSynced) this.syncNow();
-    } catch (error) {
-      this.syncFailed(error);
-    }
-    return this.isSynced;
+    if (!this.isSynced && this.file !== null) this.syncNow(this.file);
+    return this.isSynced && this.syncError === null;
   }
 
-  private syncFailed(error: unknown): void {
-    const text = this.host.errorText(error);
-    if (this.syncError === null) this.host.warning(`Fail to fsync the AOF file: ${text}`);
-    this.syncError = text;
+  /** Also for an fsync of the directory. */
+  syncFailed(error: unknown): void {
+    if (this.syncError !== null) return;
+    this.syncError = this.host.errorText(error);
+    this.host.warning(`Fail to fsync the AOF file: ${this.syncError}`);
+    this.host.syncFailed();
   }
 
   /** Closes the file. Buffered bytes stay in the buffer. */
@@ -169,6 +175,7 @@ export class AofWriter implements PropagationSink {
     this.syncError = null;
     this.offsetWritten = 0;
     this.offsetSynced = 0;
+    this.offsetCovered = 0;
   }
 
   write(database: number, bytes: Uint8Array, start: number, end: number): void {
@@ -250,7 +257,7 @@ export class AofWriter implements PropagationSink {
       if (this.pendingSyncs > 0) this.reportSlowSync();
       if (!this.writeBuffer(file)) return;
     }
-    if (!this.isSynced || this.syncError !== null) this.syncIfDue(file);
+    if (!this.isSynced) this.syncIfDue(file);
   }
 
   /** Appends the `#REPL` annotation with the replication ID and offset. Nothing may be buffered. */
@@ -261,7 +268,7 @@ export class AofWriter implements PropagationSink {
     try {
       if (file.write(line, 0, line.length) < line.length) file.truncate(fileBytes);
       else this.noteWritten(line.length);
-      this.syncNow();
+      this.seal();
     } catch (error) {
       this.host.warning(
         `Cannot note the replication offset in the AOF file: ${this.host.errorText(error)}`,
@@ -274,11 +281,16 @@ export class AofWriter implements PropagationSink {
     return this.buffer.used === 0 && this.isSynced && this.syncError === null;
   }
 
-  /** Syncs the file. @throws {Error} When the system cannot. */
-  syncNow(): void {
-    this.file?.sync();
-    this.syncError = null;
+  /** Returns the system's error, if this call has one. */
+  private syncNow(file: AppendFile): unknown {
+    try {
+      if (this.syncError === null) file.sync();
+    } catch (error) {
+      this.syncFailed(error);
+      return error;
+    }
     this.noteSynced(this.fileBytes, this.offsetWritten);
+    return undefined;
   }
 
   /** Whether everything written is on disk. */
@@ -287,10 +299,11 @@ export class AofWriter implements PropagationSink {
   }
 
   /** Resolves when everything written so far is on disk, or could not be brought there; `isSynced` tells which. */
-  syncSoon(): Promise<void> {
-    const { file } = this;
-    if (file === null || this.isSynced) return Promise.resolve();
-    return new Promise((resolve) => this.syncInBackground(file, resolve));
+  async syncSoon(): Promise<void> {
+    const ended = () => new Promise<void>((resolve) => this.afterSyncs.push(resolve));
+    if (this.pendingSyncs > 0) await ended();
+    if (this.file !== null && !this.isSynced) this.startSync(this.file);
+    if (this.pendingSyncs > 0) await ended();
   }
 
   private reportSlowSync(): void {
@@ -382,9 +395,7 @@ export class AofWriter implements PropagationSink {
   private syncIfDue(file: AppendFile): void {
     const { host } = this;
     const { appendfsync, noAppendfsyncOnRewrite } = host.settings;
-    // Writes are refused after a failed fsync until one succeeds, so it is retried under any policy.
-    const isOff = appendfsync === 'no' || (noAppendfsyncOnRewrite && host.isSaving());
-    if (isOff && this.syncError === null) return;
+    if (appendfsync === 'no' || (noAppendfsyncOnRewrite && host.isSaving())) return;
     if (appendfsync === 'always') this.syncOrDie(file);
     else if (host.elapsedMs() - this.syncedAtMs >= SYNC_PERIOD_MS) this.startSync(file);
   }
@@ -392,45 +403,43 @@ export class AofWriter implements PropagationSink {
   private syncOrDie(file: AppendFile): void {
     const { host } = this;
     const startMs = host.elapsedMs();
-    try {
-      file.sync();
-    } catch (error) {
+    const cause = this.syncNow(file);
+    if (this.syncError !== null) {
       throw new AofFatalError(
-        `Can't persist AOF for fsync error when the AOF fsync policy is 'always': ${host.errorText(error)}. Exiting...`,
-        { cause: error },
+        `Can't persist AOF for fsync error when the AOF fsync policy is 'always': ${this.syncError}. Exiting...`,
+        { cause },
       );
     }
     host.addLatency('aof-fsync-always', host.elapsedMs() - startMs);
-    this.syncError = null;
-    this.noteSynced(this.fileBytes, this.offsetWritten);
   }
 
   private startSync(file: AppendFile): void {
-    if (this.pendingSyncs > 0) return;
-    this.syncedAtMs = this.host.elapsedMs();
-    this.syncInBackground(file, () => {});
-  }
-
-  private syncInBackground(file: AppendFile, done: () => void): void {
+    if (this.pendingSyncs > 0 || this.syncError !== null) return;
     const { host, fileBytes, offsetWritten, truncations } = this;
-    if (this.pendingSyncs++ === 0) this.syncingSinceMs = host.elapsedMs();
+    this.pendingSyncs++;
+    this.syncingSinceMs = host.elapsedMs();
+    this.syncedAtMs = this.syncingSinceMs;
     file.syncInBackground((error) => {
       this.pendingSyncs--;
-      if (error === null) {
-        this.syncError = null;
-        if (file === this.file && truncations === this.truncations)
-          this.noteSynced(fileBytes, offsetWritten);
-      } else {
-        this.syncFailed(error);
-      }
-      done();
+      if (error !== null) this.syncFailed(error);
+      else if (file === this.file && truncations === this.truncations)
+        this.noteSynced(fileBytes, offsetWritten);
+      else this.confirm();
+      for (const task of this.afterSyncs.splice(0)) task();
     });
   }
 
   private noteSynced(bytes: number, offset: number): void {
+    if (this.syncError !== null) return;
     this.syncedBytes = Math.max(this.syncedBytes, bytes);
     this.syncedAtMs = this.host.elapsedMs();
-    this.offsetSynced = Math.max(this.offsetSynced, offset);
+    this.offsetCovered = Math.max(this.offsetCovered, offset);
+    this.confirm();
+  }
+
+  private confirm(): void {
+    if (this.pendingSyncs > 0 || this.syncError !== null) return;
+    this.offsetSynced = this.offsetCovered;
     this.host.synced();
   }
 }

@@ -1,13 +1,13 @@
 /** The ACL file: a line `user NAME RULE ...` for each user, `role NAME RULE ...` for each role, and comment lines. It has no quoting. */
 import { FileFailure, type FileStep } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
-import { isSpecialFile } from '../../persistence/special-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import {
   contentLines,
   isComment,
   lookalikeIn,
   plainWords,
+  presentText,
   readTextFile,
   TRAILING_COMMENT,
   trimmed,
@@ -52,11 +52,11 @@ export class AclFile {
   }
 
   read(): AclFileContents {
-    const { config, log } = this.context;
+    const { config, disk, log } = this.context;
     const { aclfile, requirepass } = config.values;
     let text: string;
     try {
-      text = readTextFile(this.path);
+      text = readTextFile(this.path, disk);
     } catch (error) {
       const reason = systemErrorText(error);
       return { errors: `Error loading ACLs, opening file '${aclfile}': ${reason}` };
@@ -74,25 +74,20 @@ export class AclFile {
    * the log has the reason.
    */
   write(): boolean {
-    const { above, atEnd } = commentsIn(this.presentText());
-    const lines = this.users.lines.flatMap((line) => [...(above.get(subjectOf(line)) ?? []), line]);
+    const { disk, log } = this.context;
     try {
-      replaceFile(this.path, `${[...lines, ...atEnd].join('\n')}\n`);
+      const { above, atEnd } = commentsIn(presentText(disk, this.path));
+      const withComments = (line: string) => [...(above.get(subjectOf(line)) ?? []), line];
+      const lines = [...this.users.lines.flatMap(withComments), ...atEnd];
+      replaceFile(disk, this.path, `${lines.join('\n')}\n`);
       return true;
     } catch (error) {
-      if (!(error instanceof FileFailure)) throw error;
-      this.context.log.warning(
-        `${STEPS[error.step]} for ACL SAVE: ${systemErrorText(error.cause)}`,
-      );
+      const [step, cause] =
+        error instanceof FileFailure
+          ? [STEPS[error.step], error.cause]
+          : ['Reading ACL file', error];
+      log.warning(`${step} for ACL SAVE: ${systemErrorText(cause)}`);
       return false;
-    }
-  }
-
-  private presentText(): string {
-    try {
-      return isSpecialFile(this.path) ? '' : readTextFile(this.path);
-    } catch {
-      return ''; // There are no comments to keep.
     }
   }
 

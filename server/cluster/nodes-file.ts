@@ -9,16 +9,19 @@ import { readNodesConf, writeNodesConf } from '../../cluster/format/nodes-conf.j
 import type { Durability } from '../../cluster/host.js';
 import type { SavedState } from '../../cluster/saved-state.js';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
-import { removeQuietly, writeWhole } from '../../persistence/disk.js';
+import { newTemporaryName, writeWhole } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { readTextFile } from '../../persistence/text-file.js';
 import { codeOf } from '../../protocol/thrown.js';
-import { filePath, newTemporaryName } from '../config/file-path.js';
+import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
 
 /** An error that goes on is logged this often. */
 const LOG_AGAIN_MS = 30_000;
+const RETRY_MS = 1000;
+/** These say nothing about the disk, and end when a client disconnects. */
+const NO_DESCRIPTOR = ['EMFILE', 'ENFILE'];
 
 interface Waiting {
   /** The number of the save after which it goes on. */
@@ -40,12 +43,15 @@ export class NodesFile {
   private hasChanges = false;
   private readonly askers: ((failure: string) => void)[] = [];
   private readonly waiting: Waiting[] = [];
+  /** Since when changes could not be saved; null if they were. */
+  private failingSinceMs: number | null = null;
   private loggedAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param state - What is to be saved, as it is now. */
   constructor(context: ServerContext, state: () => SavedState) {
     this.context = context;
     this.state = state;
+    context.cron.every('nodes.conf', () => this.retry(), RETRY_MS);
   }
 
   private get path(): string {
@@ -60,10 +66,13 @@ export class NodesFile {
    * @throws {StartRefused} When it cannot be read, or is damaged.
    */
   load(): SavedState | null {
-    const { clusterConfigFile: name, tlsCluster } = this.context.config.values;
+    const { config, disk } = this.context;
+    const { clusterConfigFile: name, tlsCluster } = config.values;
     let text: string;
     try {
-      text = readTextFile(this.path);
+      text = readTextFile(this.path, disk);
+      // A process that was killed may not have synced its last save, which other nodes are about to hear of.
+      disk.syncFolder(dirname(this.path));
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return null;
       throw new StartRefused(
@@ -119,23 +128,46 @@ export class NodesFile {
   private async saveAll(): Promise<void> {
     while (this.isWanted) {
       this.isWanted = false;
-      const { hasChanges } = this;
+      const isRetry = !this.hasChanges && this.askers.length === 0;
+      const hasChanges = this.hasChanges || this.failingSinceMs !== null;
       this.hasChanges = false;
       const askers = this.askers.splice(0);
       const save = ++this.begun;
       const text = writeNodesConf(this.state());
       try {
-        await this.write(Buffer.from(text, 'latin1'), save === this.synced);
+        const isSynced = this.synced > this.finished || this.failingSinceMs !== null;
+        await this.write(Buffer.from(text, 'latin1'), isSynced);
+        this.failingSinceMs = null;
       } catch (error) {
         const { cause, message } = error as Error;
-        this.context.log.warning(message);
-        if (hasChanges && !this.mayGoOn()) return;
+        if (!isRetry) this.context.log.warning(message);
+        if (hasChanges) {
+          this.failingSinceMs ??= this.context.clock.elapsedMs();
+          if (this.mayWait(cause, this.failingSinceMs)) {
+            this.askers.unshift(...askers);
+            break;
+          }
+          if (!this.mayGoOn()) return;
+        }
         for (const failed of askers) failed(systemErrorText(cause));
       }
       this.finished = save;
       this.context.background.run(() => this.goOn());
     }
     this.isSaving = false;
+  }
+
+  private retry(): void {
+    if (this.failingSinceMs !== null && !this.isSaving) this.saveSoon('none');
+  }
+
+  /** Whether to keep serving clients, and to hold the messages to other nodes, until a descriptor is free. */
+  private mayWait(cause: unknown, sinceMs: number): boolean {
+    const { clock, config } = this.context;
+    const { clusterConfigSaveBehavior, clusterNodeTimeout } = config.values;
+    if (clusterConfigSaveBehavior !== 'sync' || !NO_DESCRIPTOR.includes(codeOf(cause)))
+      return false;
+    return this.waiting.length === 0 || clock.elapsedMs() - sinceMs < clusterNodeTimeout;
   }
 
   private goOn(): void {
@@ -172,7 +204,7 @@ export class NodesFile {
       step = 'sync cluster config file dir';
       if (isSynced) await disk.syncFolderAsync(folder);
     } catch (error) {
-      removeQuietly(disk, temporary);
+      disk.discard(temporary);
       throw new Error(`Could not ${step}: ${systemErrorText(error)}`, { cause: error });
     }
   }

@@ -124,7 +124,7 @@ const configRewrite = command(
       const modules = call.server.modules.loaded.flatMap((one) =>
         one.path === null ? [] : [[one.path, ...argumentsToRewrite(one, config)]],
       );
-      rewriteConfigFile(config.file, config, { acl: lines, modules });
+      rewriteConfigFile(config.file, config, { acl: lines, modules }, call.server.context.disk);
     } catch (error) {
       const reason = systemErrorText(error);
       log.warning(`CONFIG REWRITE failed: ${reason}`);

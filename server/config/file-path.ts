@@ -1,5 +1,4 @@
 /** Turns file names in settings, which are byte strings, into paths for `node:fs`. */
-import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { fromByteString } from '../../protocol/bytes/bytes.js';
 import type { ConfigValues } from './parameters/table.js';
@@ -11,9 +10,4 @@ import type { ConfigValues } from './parameters/table.js';
  */
 export function filePath({ dir }: Pick<ConfigValues, 'dir'>, name: string): string {
   return resolve(fromByteString(dir), fromByteString(name));
-}
-
-/** A name for a file that will replace another. It is unique even among servers of the same process. */
-export function newTemporaryName(kind: string, ending: string): string {
-  return `temp-${kind}${process.pid}.${randomBytes(4).toString('hex')}.${ending}`;
 }

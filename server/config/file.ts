@@ -189,17 +189,21 @@ export function fatalText(version: string, reason: string): string {
 /** Reads all files that match a name or glob pattern. Relative names start at `folder`. */
 function readFiles(pattern: string, folder: string, texts?: ConfigTexts): Source[] {
   const name = fromByteString(pattern);
-  const names = /[*?[]/.test(pattern) ? expandGlob(resolve(folder, name)) : [name];
-  return names.map((one) => {
-    const path = resolve(folder, one);
+  const attempt = <T>(what: string, read: () => T): T => {
     try {
-      const text = texts?.get(path) ?? readTextFile(path);
-      texts?.set(path, text);
-      return { text, path: byteString(path) };
+      return read();
     } catch (error) {
       const reason = systemErrorText(error);
-      throw new UnreadableConfigFile(`Fatal error, can't open config file '${one}': ${reason}`);
+      throw new UnreadableConfigFile(`Fatal error, can't open config file '${what}': ${reason}`);
     }
+  };
+  const isPattern = /[*?[]/.test(pattern);
+  const names = isPattern ? attempt(name, () => expandGlob(resolve(folder, name))) : [name];
+  return names.map((one) => {
+    const path = resolve(folder, one);
+    const text = texts?.get(path) ?? attempt(one, () => readTextFile(path));
+    texts?.set(path, text);
+    return { text, path: byteString(path) };
   });
 }
 

@@ -1,6 +1,7 @@
 /** Parses the settings that a program gives as an object: the option `config`, or the same key of a project's file. */
-import { mkdirSync } from 'node:fs';
+import { makeFolders } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { check, type Requirement } from '../../protocol/checks.js';
 import type { Config } from './config.js';
@@ -21,6 +22,7 @@ const A_SETTING: Requirement = {
  * Sets parameters by any of their names. A missing `dir` is created.
  *
  * @param kept - Parameters that keep their values.
+ * @param isTemporary - Whether `dir` is deleted at exit.
  * @returns The parameters that were set, except those of modules.
  * @throws {TypeError | RangeError} When a name or a value is invalid.
  * @internal
@@ -29,6 +31,7 @@ export function parseSettings(
   config: Config,
   settings: SettingPairs,
   kept: readonly ParameterName[] = [],
+  isTemporary = false,
 ): ParameterName[] {
   const parameters: ParameterName[] = [];
   for (const [written, value] of settings) {
@@ -41,7 +44,7 @@ export function parseSettings(
     const text = typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value);
     if (name === undefined) config.moduleSettings.set(given.toLowerCase(), [byteString(text)]);
     if (name === undefined || kept.includes(name)) continue;
-    if (name === 'dir' && text !== '') makeDirectory(text);
+    if (name === 'dir' && text !== '') makeDirectory(text, isTemporary);
     try {
       config.override(name, byteString(text));
     } catch (error) {
@@ -60,9 +63,9 @@ export function settingsFor(names: readonly string[], settings: object = {}): Se
 }
 
 /** @internal */
-export function makeDirectory(path: string): void {
+export function makeDirectory(path: string, isTemporary = false): void {
   try {
-    mkdirSync(path, { recursive: true });
+    makeFolders(new SystemDisk(), path, { isTemporary });
   } catch (cause) {
     const message = `Cannot start server: dir: ${systemErrorText(cause)}: value given is ${JSON.stringify(path)}`;
     throw Object.assign(new RangeError(message, { cause }), { code: 'ERR_VALKEY_START' });

@@ -1,7 +1,8 @@
 /** Finds files by pattern, like a shell: `*`, `?` and `[…]` match within one part of a path. */
 
-import { readdirSync } from 'node:fs';
 import { join, parse, sep } from 'node:path';
+import { SystemDisk } from '../../persistence/system-disk.js';
+import { codeOf } from '../../protocol/thrown.js';
 
 /** Tests names against one part of a path, such as `*.conf`. Wildcards do not match a leading dot. */
 function partMatcher(part: string): (name: string) => boolean {
@@ -16,13 +17,15 @@ function partMatcher(part: string): (name: string) => boolean {
 
 function entriesOf(folder: string): string[] {
   try {
-    return readdirSync(folder === '' ? '.' : folder).sort();
-  } catch {
-    return []; // A folder that cannot be read matches nothing.
+    return new SystemDisk().list(folder === '' ? '.' : folder).sort();
+  } catch (error) {
+    // An earlier wildcard may have matched a file.
+    if (codeOf(error) === 'ENOTDIR') return [];
+    throw error;
   }
 }
 
-/** The paths that match a normalized pattern, sorted; empty when there are none. */
+/** The paths that match a normalized pattern, sorted; empty when there are none. @throws {Error} The system's error. */
 export function expandGlob(pattern: string): string[] {
   const { root } = parse(pattern);
   let found = [root];

@@ -6,11 +6,11 @@
  * The new file replaces the old one atomically.
  */
 
+import type { Disk } from '../../persistence/disk.js';
 import type { FileFailure } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
-import { isSpecialFile } from '../../persistence/special-file.js';
-import { isComment, readTextFile, trimmed } from '../../persistence/text-file.js';
-import { codeOf } from '../../protocol/thrown.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
+import { isComment, presentText, trimmed } from '../../persistence/text-file.js';
 import type { ConfigurationLine } from '../../replication/sentinel/configuration.js';
 import type { Config } from './config.js';
 import { quoted, splitWords } from './parameters/quoting.js';
@@ -91,22 +91,17 @@ function fileWord(word: string): string {
  *
  * @throws {Error} The file system's error; the old file is then unchanged.
  */
-export function rewriteConfigFile(path: string, config: Config, options?: RewriteOptions): void {
-  const text = rewrittenText(readIfThere(path), config, options);
+export function rewriteConfigFile(
+  path: string,
+  config: Config,
+  options?: RewriteOptions,
+  disk: Disk = new SystemDisk(),
+): void {
+  const text = rewrittenText(presentText(disk, path), config, options);
   try {
-    replaceFile(path, text);
+    replaceFile(disk, path, text);
   } catch (failure) {
     throw (failure as FileFailure).cause;
-  }
-}
-
-function readIfThere(path: string): string {
-  try {
-    // Reading a pipe would block. `replaceFile` rejects it.
-    return isSpecialFile(path) ? '' : readTextFile(path);
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return '';
-    throw error;
   }
 }
 

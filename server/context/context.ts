@@ -9,7 +9,8 @@ import { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { Random, type RandomSource, SystemRandom } from '../../datatypes/random.js';
 import { Arena } from '../../datatypes/store/arena.js';
 import { HashFunction } from '../../datatypes/store/hash-function.js';
-import { type Disk, SystemDisk } from '../../persistence/disk.js';
+import type { Disk } from '../../persistence/disk.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { RequestCopies } from '../../protocol/request-copies.js';
 import { traceOf } from '../../protocol/thrown.js';
@@ -32,7 +33,7 @@ export interface ContextParts {
   readonly config: Config;
   readonly clock: Clock;
   readonly log: LogWriter;
-  /** Where data is written to. Default: the system's disk. */
+  /** Where data and settings are stored. Default: the system's disk. */
   readonly disk?: Disk;
   /** Where connections come from. Default: the system's network. */
   readonly network?: Network;
@@ -107,6 +108,7 @@ export class ServerContext {
     this.latency = new LatencyMonitor(config.values, () => clock.now());
     this.cron = new Cron(this);
     this.cron.every('tls', () => this.network.tls.reloadIfDue(), 1000);
+    this.cron.every('temporary files', () => this.disk.discardAgain(), 1000);
   }
 
   /** The date for idle times and limits of clients, in ms since 1970. It goes on during a slow script. */

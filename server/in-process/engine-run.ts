@@ -47,7 +47,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
   const { disk, exit, log, member, roleChanged, seed } = parts;
   const config = plan.config.copy();
   const hasDir = plan.parameters.includes('dir');
-  if (hasDir) makeDirectory(config.path('dir'));
+  if (hasDir) makeDirectory(config.path('dir'), plan.isTemporary);
   if (sharesDir || !hasDir) config.sharedDir = config.values.dir;
   log.output = plan.openLog?.(config) ?? null;
   const system = new SystemNetwork(new Tls(config, clock, log), config.values, log);

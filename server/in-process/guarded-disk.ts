@@ -2,9 +2,10 @@
  * The disk of an in-process server. Two copies of an application easily run with the same `dir`, so before a save or a
  * full sync replaces an RDB file that another server has written, that file is kept under another name.
  */
-import { constants, copyFileSync, linkSync, statSync } from 'node:fs';
+import { constants, copyFileSync, linkSync } from 'node:fs';
 import { unusedPath } from '../../persistence/aof/backup.js';
-import { removeQuietly, SystemDisk } from '../../persistence/disk.js';
+import { removeQuietly } from '../../persistence/disk.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 
 /** Two servers that keep saving in turn must not fill the disk. */
 const MAX_COPIES = 10;
@@ -23,14 +24,14 @@ export class GuardedDisk extends SystemDisk {
     this.warn = warn;
   }
 
-  /** Call it before the file is loaded. */
+  /** Call it before the file is loaded. @throws {Error} The system's error. */
   watch(path: string): void {
-    this.known.set(path, [versionOf(path)]);
+    this.known.set(path, [this.versionOf(path)]);
   }
 
   /** Whether another server has saved the file since this one loaded or saved it. */
   isForeign(path: string): boolean {
-    const version = versionOf(path);
+    const version = this.versionOf(path);
     return version !== '' && this.known.get(path)?.includes(version) === false;
   }
 
@@ -42,12 +43,12 @@ export class GuardedDisk extends SystemDisk {
   /** Whether that file is one that this server has saved. Warns once if it was, and no longer is. */
   hasOwnSave(): boolean {
     const { path, version } = this.saved;
-    if (version === versionOf(path)) return true;
+    if (version === null) return false;
+    if (version === this.versionOf(path)) return true;
     this.saved.version = null;
-    if (version !== null)
-      this.warn(
-        `The server starts empty, because ${path} was replaced or removed since it was saved. Set dir and save to give each server its own files.`,
-      );
+    this.warn(
+      `The server starts empty, because ${path} was replaced or removed since it was saved. Set dir and save to give each server its own files.`,
+    );
     return false;
   }
 
@@ -62,15 +63,15 @@ export class GuardedDisk extends SystemDisk {
   }
 
   private beforeRename(from: string, to: string): void {
-    if (to === this.saved.path) this.saved.version = versionOf(from);
+    if (to === this.saved.path) this.saved.version = this.versionOf(from);
     if (!this.known.has(to)) return;
     if (this.isForeign(to)) this.keep(to);
-    this.known.set(to, [versionOf(to), versionOf(from)]);
+    this.known.set(to, [this.versionOf(to), this.versionOf(from)]);
   }
 
   /** The file also keeps its name, so that a crash never leaves the directory without one. */
   private keep(path: string): void {
-    const copy = unusedPath(`${path}.replaced`);
+    const copy = unusedPath(this, `${path}.replaced`);
     try {
       linkSync(path, copy);
     } catch {
@@ -84,14 +85,10 @@ export class GuardedDisk extends SystemDisk {
         (isDropped ? ` The older copy ${oldest} is deleted.` : ''),
     );
   }
-}
 
-/** Differs for each save, and survives a rename. Empty if there is no such file. */
-function versionOf(path: string): string {
-  try {
-    const stats = statSync(path, { bigint: true });
-    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeNs}` : '';
-  } catch {
-    return '';
+  /** Differs for each save, and survives a rename. Empty if there is no such file. */
+  private versionOf(path: string): string {
+    const stats = this.stat(path);
+    return stats?.isFile ? `${stats.id} ${stats.size} ${stats.modifiedAtMs}` : '';
   }
 }

@@ -21,7 +21,7 @@ import type { NetworkMember } from './network/member.js';
 import type { PortOptions, Ports } from './ports.js';
 import { type KeptData, type RestartFacts, restartSource } from './restart-source.js';
 import { checkFit, needsOf } from './snapshot.js';
-import { failure, ignoredSettings } from './storage.js';
+import { failure, ignoredSettings, unreadable } from './storage.js';
 import { crashWarning, factsOf, inheritData, inheritRole } from './succession.js';
 import { Warnings } from './warnings.js';
 import type { RestSetup, WebPorts } from './web-ports.js';
@@ -118,8 +118,12 @@ export class Lifetime {
     const { hasFiles, run, setup } = this;
     const { cluster, context, primaryLink, rdbSave } = run.engine;
     for (const text of ignoredSettings(run.engine, hasFiles)) this.warn(text, true);
-    if (hasFiles && !setup.sharesDir) this.disk.watch(rdbSave.path);
-    else this.disk.watchSaves(rdbSave.path);
+    try {
+      if (hasFiles && !setup.sharesDir) this.disk.watch(rdbSave.path);
+      else this.disk.watchSaves(rdbSave.path);
+    } catch (error) {
+      return Promise.reject(unreadable(error));
+    }
     if (hasFiles && cluster === null)
       for (const text of unloadedData(context.config, null)) this.warnings.urgent(text);
     return this.start(hasFiles, fill, () => primaryLink.start());

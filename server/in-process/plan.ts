@@ -57,7 +57,7 @@ export function planOf(
 /** The plan of one of several servers that share most settings. @internal */
 export function planWith(plan: StartupPlan, settings: SettingPairs): StartupPlan {
   const config = plan.config.copy();
-  const added = withOwnErrors(() => parseSettings(config, settings));
+  const added = withOwnErrors(() => parseSettings(config, settings, [], plan.isTemporary));
   return { ...plan, config, parameters: [...plan.parameters, ...added] };
 }
 

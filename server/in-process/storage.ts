@@ -1,4 +1,5 @@
 /** The part of the standalone server's lifecycle that concerns its files, for one run of an in-process server. */
+import { fileErrorText } from '../../persistence/strerror.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { StartRefused } from '../context/failures.js';
 import { LoadFailure } from '../persistence/loading.js';
@@ -84,8 +85,12 @@ export class Storage {
     const { context, rdbSave } = this.engine;
     const { dirty, saveCount } = this.atStartup;
     const isChanged = context.effects.dirty !== (rdbSave.saveCount === saveCount ? dirty : 0);
-    if (isChanged || context.config.values.appendonly || !this.disk.isForeign(rdbSave.path))
-      return false;
+    try {
+      if (isChanged || context.config.values.appendonly || !this.disk.isForeign(rdbSave.path))
+        return false;
+    } catch {
+      return false; // The save looks again, and then reports the error or keeps a copy.
+    }
     this.warnings.urgent(
       `Another server has saved ${rdbSave.path}. This one has no unsaved changes, and leaves that file in place.`,
     );
@@ -208,6 +213,11 @@ function startFailure(cause: unknown, reason: string): unknown {
   if (!(cause instanceof StartRefused)) return cause;
   const code = codeOf(cause.cause) === LOCKED ? LOCKED : 'ERR_VALKEY_START';
   return failure(code, cause.message, cause.cause ?? cause);
+}
+
+/** For an error of the system before the files are loaded. */
+export function unreadable(cause: unknown): Error {
+  return failure('ERR_VALKEY_LOAD', `Cannot load the data: ${fileErrorText(cause)}`, cause);
 }
 
 export function failure(code: string, message: string, cause: unknown): Error {

@@ -21,6 +21,8 @@ export class ClusterMembership implements ModuleCluster {
   private readonly scheduler: Scheduler;
   private readonly name: string;
   private readonly file: PeerFile;
+  /** The file's contents, until the module asks for them. */
+  private loaded: string;
   /** Null for a module that does not work across the cluster, and after `close`. */
   private member: { readonly peer: ModulePeer; readonly requests: PeerRequests } | null = null;
   /** Links whose first PING or PONG the module has been told of. */
@@ -39,6 +41,8 @@ export class ClusterMembership implements ModuleCluster {
     this.scheduler = scheduler;
     this.name = name;
     this.file = new PeerFile(context, name);
+    // Now, so that a file which cannot be read keeps the module from loading, and is not overwritten.
+    this.loaded = this.file.load();
   }
 
   get state(): ClusterState {
@@ -71,15 +75,19 @@ export class ClusterMembership implements ModuleCluster {
   }
 
   load(): string {
-    const { inMemory } = this.cluster;
-    return inMemory === null ? this.file.load() : (inMemory.get(this.name) ?? '');
+    const {
+      cluster: { inMemory },
+      loaded,
+    } = this;
+    this.loaded = '';
+    return inMemory === null ? loaded : (inMemory.get(this.name) ?? '');
   }
 
-  save(text: () => string, done: () => void): void {
+  save(text: () => string, done: (failure: string | null) => void): void {
     const { inMemory } = this.cluster;
     if (inMemory === null) return this.file.save(text, done);
     inMemory.set(this.name, text());
-    done();
+    done(null);
   }
 
   /** The module is loaded. After MODULE LOAD there are links already. */
@@ -109,6 +117,7 @@ export class ClusterMembership implements ModuleCluster {
   }
 
   changed(): void {
+    this.file.retry();
     this.member?.requests.reviewAll();
     this.member?.peer.changed();
   }

@@ -1,18 +1,21 @@
 /** What a module keeps about its cluster: a file beside `nodes.conf`, with the module's name as its ending. */
 import { dirname, join } from 'node:path';
-import { readWholeFile } from '../../persistence/disk.js';
+import { newTemporaryName, readWholeFile, unlessMissing } from '../../persistence/disk.js';
 import { BackgroundFile } from '../../persistence/durable-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { codeOf } from '../../protocol/thrown.js';
-import { filePath, newTemporaryName } from '../config/file-path.js';
+import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
+
+const RETRY_MS = 1000;
 
 export class PeerFile {
   private readonly context: ServerContext;
   private readonly name: string;
   /** Who waits for the next save. */
-  private readonly waiting: (() => void)[] = [];
+  private readonly waiting: ((failure: string | null) => void)[] = [];
   private isSaving = false;
+  /** The last save, if it has failed. */
+  private failed: { readonly text: () => string; readonly atMs: number } | null = null;
 
   constructor(context: ServerContext, name: string) {
     this.context = context;
@@ -24,44 +27,62 @@ export class PeerFile {
     return filePath(values, `${values.clusterConfigFile}.${this.name}`);
   }
 
-  /** Empty if there is no file. Other nodes have the same, so one that cannot be read is only logged. */
+  private get fileName(): string {
+    return `${this.context.config.values.clusterConfigFile}.${this.name}`;
+  }
+
+  /** Empty if there is no file. @throws {Error} When it cannot be read. */
   load(): string {
     try {
-      return readWholeFile(this.path).toString();
-    } catch (error) {
-      if (codeOf(error) !== 'ENOENT') this.warn('read', error);
-      return '';
+      return unlessMissing(() => readWholeFile(this.context.disk, this.path))?.toString() ?? '';
+    } catch (cause) {
+      throw new Error(`Could not read ${this.fileName}: ${systemErrorText(cause)}`, { cause });
     }
   }
 
-  /** Saves that are asked for during one become one. */
-  save(text: () => string, done: () => void): void {
+  /** See `ModuleCluster.save`. Saves that are asked for during one become one. */
+  save(text: () => string, done: (failure: string | null) => void): void {
     this.waiting.push(done);
     if (!this.isSaving) void this.saveAll(text);
   }
 
+  /** Repeats a save that has failed, if it is time to. */
+  retry(): void {
+    const { context, failed } = this;
+    if (failed === null || this.isSaving) return;
+    if (context.clock.elapsedMs() - failed.atMs >= RETRY_MS) this.save(failed.text, () => {});
+  }
+
   private async saveAll(text: () => string): Promise<void> {
-    const { background, disk } = this.context;
+    const { background, config } = this.context;
     this.isSaving = true;
     while (this.waiting.length > 0) {
       const waiting = this.waiting.splice(0);
-      const { path } = this;
-      const temporaryPath = join(dirname(path), newTemporaryName('nodes', this.name));
-      const file = new BackgroundFile({ disk, temporaryPath, syncsInPieces: false }, () => {});
-      try {
-        file.write(Buffer.from(text()));
-        await file.commit(path);
-      } catch (error) {
-        file.discard();
-        this.warn('write', (error as Error).cause ?? error);
-      }
-      for (const done of waiting) background.run(done);
+      const failure = await this.write(text);
+      const isTolerated = config.values.clusterConfigSaveBehavior !== 'sync';
+      for (const done of waiting) background.run(() => done(isTolerated ? null : failure));
     }
     this.isSaving = false;
   }
 
-  private warn(action: string, error: unknown): void {
-    const name = `${this.context.config.values.clusterConfigFile}.${this.name}`;
-    this.context.log.warning(`Could not ${action} ${name}: ${systemErrorText(error)}`);
+  /** Resolves to the text of the error, or to null. */
+  private async write(text: () => string): Promise<string | null> {
+    const { clock, disk, log } = this.context;
+    const { path } = this;
+    const temporaryPath = join(dirname(path), newTemporaryName('nodes', this.name));
+    const file = new BackgroundFile({ disk, temporaryPath, syncsInPieces: false }, () => {});
+    try {
+      file.write(Buffer.from(text()));
+      await file.commit(path);
+      this.failed = null;
+      return null;
+    } catch (error) {
+      file.discard();
+      const reason = systemErrorText((error as Error).cause ?? error);
+      const failure = `Could not write ${this.fileName}: ${reason}`;
+      if (this.failed === null) log.warning(failure);
+      this.failed = { atMs: clock.elapsedMs(), text };
+      return failure;
+    }
   }
 }

@@ -40,6 +40,7 @@ export class AofLoader {
   private readonly parts: AofReplayParts;
   private readonly owner: Aof;
   private readonly replay: AofReplay;
+  private readonly sizes = new Map<string, number>();
 
   constructor(context: ServerContext, owner: Aof, parts: AofReplayParts) {
     this.context = context;
@@ -57,13 +58,19 @@ export class AofLoader {
   *load(): SlicedWork<boolean> {
     const { effects } = this.context;
     const { loading } = this.parts;
-    this.requireManifest();
-    this.migrateOldFile();
+    try {
+      this.requireManifest();
+      this.migrateOldFile();
+    } catch (error) {
+      if (error instanceof LoadFailure) throw error;
+      this.owner.logFailure(error);
+      throw new LoadFailure();
+    }
     const { directory, manifest } = this.owner;
     if (manifest.isEmpty) return false;
-    const totalBytes = this.measure(directory, manifest);
+    this.measure(directory, manifest);
     effects.muted = true;
-    loading.begin(totalBytes);
+    loading.begin(this.totalBytes);
     try {
       yield* this.loadFiles(directory, manifest);
     } finally {
@@ -78,7 +85,7 @@ export class AofLoader {
     const { files } = manifest;
     for (const file of files) {
       const startMs = clock.elapsedMs();
-      const bytes = directory.sizeOf(file.name);
+      const bytes = this.sizeOf(file.name);
       const end = yield* this.loadFile(directory.pathOf(file.name), file.name);
       this.endFile(file.name, end, file === files.at(-1));
       this.position = end.position;
@@ -92,16 +99,23 @@ export class AofLoader {
         `Commands in the append only file that failed and were skipped: ${failedRequests}. Check the data, then run BGREWRITEAOF.`,
       );
     }
-    this.owner.baseBytes = manifest.base === null ? 0 : directory.sizeOf(manifest.base.name);
-    this.owner.totalBytes = files.reduce((sum, { name }) => sum + directory.sizeOf(name), 0);
+    this.owner.baseBytes = manifest.base === null ? 0 : this.sizeOf(manifest.base.name);
+    this.owner.totalBytes = this.totalBytes;
   }
 
-  /** Returns the total size of the files. @throws {LoadFailure} When a file is missing. */
-  private measure(directory: AofDirectory, manifest: AofManifest): number {
-    let bytes = 0;
+  private sizeOf(name: string): number {
+    return this.sizes.get(name) ?? 0;
+  }
+
+  private get totalBytes(): number {
+    return [...this.sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /** Finds the sizes of the files. @throws {LoadFailure} When a file is missing. */
+  private measure(directory: AofDirectory, manifest: AofManifest): void {
     for (const { name } of manifest.files) {
       try {
-        bytes += directory.sizeOf(name);
+        this.sizes.set(name, directory.sizeOf(name));
       } catch (error) {
         this.context.log.warning(
           `Unable to obtain the AOF file ${name} length. stat: ${systemErrorText(error)}`,
@@ -109,7 +123,6 @@ export class AofLoader {
         throw new LoadFailure();
       }
     }
-    return bytes;
   }
 
   /** A start without the data would serve an empty dataset, and send that to the replicas. @throws {LoadFailure} */
@@ -131,15 +144,10 @@ export class AofLoader {
     if (oldFile === null || !this.predatesManifests(directory)) return;
     const manifest = owner.manifest.copy();
     manifest.adoptBase(names.prefix);
-    try {
-      owner.makeFolder(directory);
-      directory.writeManifest(manifest);
-      directory.moveIn(oldFile, names.prefix);
-      directory.sync();
-    } catch (error) {
-      owner.logFailure(error);
-      throw new LoadFailure();
-    }
+    owner.makeFolder(directory);
+    directory.writeManifest(manifest);
+    directory.moveIn(oldFile, names.prefix);
+    directory.sync();
     owner.manifest = manifest;
     context.log.notice(
       `Successfully migrated an old-style AOF file (${names.prefix}) into the AOF directory (${names.folder}).`,
@@ -157,9 +165,9 @@ export class AofLoader {
 
   /** @throws {LoadFailure} */
   private *loadFile(path: string, name: string): SlicedWork<FileEnd> {
-    const { log } = this.context;
+    const { disk, log } = this.context;
     try {
-      const offset = hasRdbPart(path) ? yield* this.loadRdb(path, name) : 0;
+      const offset = hasRdbPart(disk, path) ? yield* this.loadRdb(path, name) : 0;
       return yield* this.replay.runRequests(path, name, offset);
     } catch (error) {
       if (error instanceof LoadFailure) throw error;
@@ -192,7 +200,7 @@ export class AofLoader {
     const { offset, read, validBytes } = end;
     if (read === AofRead.end) {
       // Cut off half an annotation, or the next request would be appended to it.
-      if (isLast && offset < this.owner.directory.sizeOf(name)) this.cut(name, offset);
+      if (isLast && offset < this.sizeOf(name)) this.cut(name, offset);
       return;
     }
     const place = `the append only file ${name} at offset ${offset}`;
@@ -241,6 +249,7 @@ export class AofLoader {
     const { disk, log } = this.context;
     try {
       withFile(disk, this.owner.directory.pathOf(name), 'r+', (file) => file.truncate(bytes));
+      this.sizes.set(name, bytes);
     } catch (error) {
       log.warning(`Error truncating the AOF file ${name}: ${systemErrorText(error)}`);
       throw new LoadFailure(false);

@@ -5,10 +5,9 @@
  * so that clients still get replies, e.g. the error LOADING.
  */
 
-import { closeSync, openSync } from 'node:fs';
 import { readPositionLine, type StreamPosition } from '../../persistence/aof/position-line.js';
 import { AofRead, AofReader } from '../../persistence/aof/reader.js';
-import { readHead } from '../../persistence/disk.js';
+import { type Disk, readHead } from '../../persistence/disk.js';
 import { RdbFile } from '../../persistence/rdb-file.js';
 import { RdbFailure } from '../../persistence/rdb-load.js';
 import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
@@ -85,8 +84,8 @@ export class ReplayFailure extends Error {
 }
 
 /** Whether a file of an AOF begins with an RDB part, or should do so according to its name. */
-export function hasRdbPart(path: string): boolean {
-  const head = readHead(path, RDB_HEAD_BYTES);
+export function hasRdbPart(disk: Disk, path: string): boolean {
+  const head = readHead(disk, path, RDB_HEAD_BYTES).toString('latin1');
   return RDB_HEAD.test(head) || (path.endsWith('.base.rdb') && !/^[*#]/.test(head));
 }
 
@@ -124,8 +123,9 @@ export class AofReplay {
    */
   *loadRdb(path: string): SlicedWork<number> {
     const { loading } = this.parts;
-    if (readHead(path, 1) === '') throw new RdbFailure('The RDB file is empty');
-    const file = openSync(path, 'r');
+    const { disk } = this.context;
+    if (readHead(disk, path, 1).length === 0) throw new RdbFailure('The RDB file is empty');
+    const file = disk.open(path, 'r');
     const rules = { empties: false, replaces: false, dropsExpired: false };
     const bytesBefore = loading.loadedBytes;
     try {
@@ -139,7 +139,7 @@ export class AofReplay {
       loading.summarize(loader, source);
       return source.offset;
     } finally {
-      closeSync(file);
+      file.close();
     }
   }
 
@@ -149,7 +149,7 @@ export class AofReplay {
    * @throws {ReplayFailure} Other errors are those of the system.
    */
   *runRequests(path: string, name: string, offset: number): SlicedWork<FileEnd> {
-    const reader = new AofReader(path, offset, this.options.untilSeconds);
+    const file = this.context.disk.open(path, 'r');
     const call = this.makeCall();
     this.name = name;
     this.bytesBefore = this.parts.loading.loadedBytes - offset;
@@ -157,6 +157,7 @@ export class AofReplay {
     this.transaction = null;
     this.rest = null;
     try {
+      const reader = new AofReader(file, offset, this.options.untilSeconds);
       const read = yield* this.runAll(call, reader);
       this.parts.loading.loadedBytes = this.bytesBefore + reader.offset;
       const isInTransaction = this.transaction !== null;
@@ -171,7 +172,7 @@ export class AofReplay {
         position: annotation && readPositionLine(annotation.text, annotation.offset),
       };
     } finally {
-      reader.close();
+      file.close();
       // The file may contain WATCH or SUBSCRIBE.
       this.parts.clients.forget(call.client);
     }

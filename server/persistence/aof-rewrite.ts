@@ -8,16 +8,16 @@
  * switching to the next file with an fsync of the last few writes, is done synchronously.
  */
 
-import { StepError } from '../../persistence/aof/directory.js';
-import { AofDraft } from '../../persistence/aof/draft.js';
+import type { AofDraft } from '../../persistence/aof/draft.js';
 import { AofEncoder } from '../../persistence/aof/encoder.js';
-import type { AofManifest } from '../../persistence/aof/manifest.js';
-import { BackgroundFile, BlockingFile } from '../../persistence/durable-file.js';
+import type { AofFile, AofManifest } from '../../persistence/aof/manifest.js';
+import { newTemporaryName } from '../../persistence/disk.js';
+import { BackgroundFile, BlockingFile, FileFailure } from '../../persistence/durable-file.js';
 import type { Snapshot, SnapshotParts, SnapshotSink } from '../../persistence/snapshot.js';
 import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { systemErrorText } from '../../persistence/strerror.js';
-import { isError, traceOf } from '../../protocol/thrown.js';
-import { filePath, newTemporaryName } from '../config/file-path.js';
+import { traceOf } from '../../protocol/thrown.js';
+import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { Aof } from './aof.js';
@@ -28,6 +28,8 @@ import type { RdbSave } from './rdb-save.js';
 export type BaseFormat = 'rdb' | 'aof';
 
 const UNWRITTEN = 'Cannot rewrite the AOF before what waits to be written to it is written.';
+/** While writes are rejected, a rewrite that has failed is tried again after this time. */
+const RECOVERY_RETRY_MS = 1000;
 
 /** The state of a rewrite in progress. */
 interface Running {
@@ -64,7 +66,8 @@ export class AofRewrite implements SnapshotJob {
   /** The next incremental file and its manifest, while they are being written before the snapshot begins. */
   private preparing: AofDraft | null = null;
   private running: Running | null = null;
-  private filesMade = 0;
+  /** On the scale of `Clock.elapsedMs`. */
+  private failedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ServerContext, owner: Aof, { rdbSave }: AofRewriteParts) {
     this.context = context;
@@ -132,11 +135,14 @@ export class AofRewrite implements SnapshotJob {
   /** Creates the next incremental file, syncs it, its manifest and the current file, then starts the snapshot. */
   private async prepare(format: BaseFormat): Promise<void> {
     const { owner, context } = this;
-    const draft = new AofDraft(owner.directory);
+    const draft = owner.newDraft();
     this.preparing = draft;
     try {
-      draft.createIncrement(this.nextIncrement().name);
-      await draft.stage(this.nextStagedName(), () => this.nextIncrement().manifest);
+      const { file } = this.nextIncrement();
+      draft.announce([file]);
+      draft.createIncrement(file.name);
+      draft.openFolder();
+      await draft.stage(() => this.nextIncrement().manifest);
       await owner.writer.syncSoon();
     } catch (error) {
       if (draft.isDiscarded) return;
@@ -151,15 +157,11 @@ export class AofRewrite implements SnapshotJob {
     );
   }
 
-  /** Returns the name of the next incremental file, and a manifest that includes it. */
-  private nextIncrement(): { name: string; manifest: AofManifest } {
+  /** Returns the next incremental file, and a manifest that includes it. */
+  private nextIncrement(): { file: AofFile; manifest: AofManifest } {
     const { manifest, directory } = this.owner;
     const next = manifest.copy();
-    return { name: next.addIncrement(directory.names.prefix).name, manifest: next };
-  }
-
-  private nextStagedName(): string {
-    return this.owner.directory.stagedName(++this.filesMade);
+    return { file: next.addIncrement(directory.names.prefix), manifest: next };
   }
 
   /** Begins the snapshot, and writes further changes to the next file. */
@@ -172,7 +174,7 @@ export class AofRewrite implements SnapshotJob {
       this.isScheduled = true;
       return draft.discard();
     }
-    const { name, manifest } = this.nextIncrement();
+    const { file, manifest } = this.nextIncrement();
     try {
       if (!this.flushBuffer() || !owner.writer.seal()) throw new Error(UNWRITTEN);
       draft.adopt();
@@ -181,8 +183,9 @@ export class AofRewrite implements SnapshotJob {
       return this.failedToStart(error);
     }
     owner.manifest = manifest;
-    owner.writer.open(draft.takeIncrement(), 0);
-    context.log.notice(`Creating AOF incr file ${name} on background rewrite`);
+    const increment = draft.takeIncrement((error) => owner.writer.syncFailed(error));
+    owner.writer.open(increment, 0);
+    context.log.notice(`Creating AOF incr file ${file.name} on background rewrite`);
     this.run(format);
   }
 
@@ -200,7 +203,7 @@ export class AofRewrite implements SnapshotJob {
         this.fail(null);
       },
     });
-    const draft = new AofDraft(this.owner.directory);
+    const draft = this.owner.newDraft();
     const onInstalled = this.owner.beginBase();
     this.running = { run, file, format, temporaryName, draft, onInstalled };
     context.log.notice(`Background append only file rewriting started by pid ${process.pid}`);
@@ -223,6 +226,7 @@ export class AofRewrite implements SnapshotJob {
     const { preparing, running, context } = this;
     if (preparing === null && running === null) return;
     context.log.notice(`Killing running AOF rewrite child: ${process.pid}`);
+    this.owner.needsCleanup = true;
     preparing?.discard();
     this.preparing = null;
     if (running === null) return;
@@ -257,18 +261,18 @@ export class AofRewrite implements SnapshotJob {
     const { owner, context } = this;
     const { draft, temporaryName } = running;
     if (draft.isDiscarded || !owner.flush()) return;
-    const staged = this.nextStagedName();
     try {
-      // After a crash, files without any manifest would pass for an AOF that has lost it.
-      if (owner.manifest.isEmpty) await draft.stage(staged, () => this.manifestWithBase(running));
+      const { base, files, lastIncrement } = this.manifestWithBase(running);
+      draft.announce(files.filter(({ name }) => !owner.manifest.lists(name)));
+      // After a power cut, files without any manifest would pass for an AOF that has lost it.
+      if (owner.manifest.isEmpty) await draft.directory.syncAsync();
       if (draft.isDiscarded) return;
-      const { base, lastIncrement } = this.manifestWithBase(running);
-      draft.moveIn(this.fileOptions(temporaryName).temporaryPath, base?.name ?? '');
+      draft.directory.moveIn(this.fileOptions(temporaryName).temporaryPath, base?.name ?? '');
       if (owner.state === 'waiting') {
         const temporary = draft.directory.temporaryIncrementName;
-        draft.moveIn(draft.directory.pathOf(temporary), lastIncrement?.name ?? '');
+        draft.directory.moveIn(draft.directory.pathOf(temporary), lastIncrement?.name ?? '');
       }
-      await draft.stage(staged, () => this.manifestWithBase(running));
+      await draft.stage(() => this.manifestWithBase(running));
     } catch (error) {
       return this.failOn(running, error);
     }
@@ -302,7 +306,7 @@ export class AofRewrite implements SnapshotJob {
     }
     context.background.run(() => {
       if (draft.isDiscarded) return;
-      this.succeed();
+      this.succeed(running);
       void this.removeHistory(running);
     });
   }
@@ -320,15 +324,12 @@ export class AofRewrite implements SnapshotJob {
     log.notice(`Successfully renamed the temporary AOF incr file ${from} into ${to}`);
   }
 
-  private succeed(): void {
+  private succeed({ file }: Running): void {
     const { owner } = this;
     this.lastSucceeded = true;
     this.delay.succeeded();
-    if (owner.state === 'off') return;
-    owner.totalBytes = owner.directory.sizeOf(owner.manifest.base?.name ?? '');
-    owner.totalBytes += owner.writer.fileBytes;
-    owner.baseBytes = owner.totalBytes;
-    owner.state = 'on';
+    if (owner.state !== 'off') owner.baseInstalled(file.size);
+    if (!owner.unmark()) owner.needsCleanup = true;
   }
 
   private async removeHistory(running: Running): Promise<void> {
@@ -336,20 +337,19 @@ export class AofRewrite implements SnapshotJob {
     const { draft } = running;
     try {
       if (owner.hasHistory) {
-        await draft.stage(this.nextStagedName(), () => {
-          const manifest = owner.manifest.copy();
-          manifest.history = [];
-          return manifest;
-        });
+        const manifest = owner.deleteHistory(draft.directory);
+        await draft.stage(() => manifest);
         if (draft.isDiscarded) return;
         draft.adopt();
-        owner.deleteHistory(draft.directory);
+        owner.manifest = manifest;
       }
     } catch (error) {
       if (draft.isDiscarded) return;
       draft.discard();
       owner.logFailure(error);
+      owner.needsCleanup = true;
     }
+    owner.needsCleanup ||= owner.hasHistory;
     this.ended();
     context.log.notice('Background AOF rewrite finished successfully');
     context.background.run(() => running.onInstalled());
@@ -357,7 +357,7 @@ export class AofRewrite implements SnapshotJob {
 
   private failOn(running: Running, error: unknown): void {
     if (running.draft.isDiscarded) return;
-    if (!(error instanceof StepError)) return this.fail(isError(error) ? error.cause : error);
+    if (error instanceof FileFailure) return this.fail(error.cause);
     this.context.log.warning(this.owner.failureText(error));
     this.fail(null);
   }
@@ -379,6 +379,8 @@ export class AofRewrite implements SnapshotJob {
 
   private countFailure(): void {
     this.lastSucceeded = false;
+    this.failedAtMs = this.context.clock.elapsedMs();
+    this.owner.needsCleanup = true;
     this.delay.failuresInARow++;
     if (this.owner.state === 'waiting') this.isScheduled = true;
   }
@@ -401,8 +403,8 @@ export class AofRewrite implements SnapshotJob {
       owner.writer.reset();
     }
     const name = directory.temporaryIncrementName;
-    if (!directory.has(name)) return;
-    if (logs) context.log.notice(`Removing the temp incr aof file ${name} in the background`);
+    if (logs && owner.state === 'waiting')
+      context.log.notice(`Removing the temp incr aof file ${name} in the background`);
     directory.remove(name);
   }
 
@@ -410,11 +412,16 @@ export class AofRewrite implements SnapshotJob {
   tick(): void {
     if (!this.context.dataset.maySnapshot) return;
     if (this.isScheduled || this.owner.lacksChanges) {
-      if (!this.delay.isActive()) this.start();
+      if (this.mayRetry) this.start();
     } else if (this.isGrown() && !this.delay.isActive()) {
       this.context.log.notice(`Starting automatic rewriting of AOF on ${this.growth}% growth`);
       this.start();
     }
+  }
+
+  private get mayRetry(): boolean {
+    if (this.owner.recoversFrom === null) return !this.delay.isActive();
+    return this.context.clock.elapsedMs() - this.failedAtMs >= RECOVERY_RETRY_MS;
   }
 
   /** Growth of the file since the last rewrite, in percent. */

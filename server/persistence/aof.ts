@@ -4,14 +4,18 @@
  *
  * If it is turned on while the server is running, it begins with a rewrite. Until that is complete, changes are written
  * to a temporary file, and after a crash the server still finds the old files.
+ *
+ * After a failed fsync, the last file may have a hole that only a power cut would show. So the AOF begins anew in the
+ * same way, and writes are rejected until then. A marker makes the next startup do that, if this server ends first.
  */
 
-import type { DiskAppendFile } from '../../persistence/aof/append-file.js';
 import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
+import { AofDraft } from '../../persistence/aof/draft.js';
 import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
+import { FileFailure } from '../../persistence/durable-file.js';
 import { FileLock } from '../../persistence/file-lock.js';
-import { systemErrorText } from '../../persistence/strerror.js';
+import { fileErrorText, pathOf, systemErrorText } from '../../persistence/strerror.js';
 import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
@@ -26,6 +30,7 @@ import { LoadFailure } from './loading.js';
 export type AppendOnlyState = 'off' | 'waiting' | 'on';
 
 const REFUSED = 'Unable to turn on AOF. Check server logs.';
+const CLEANUP_PERIOD_MS = 1000;
 
 export interface AofParts extends AofReplayParts, AofRewriteParts {
   readonly replication: { readonly offset: number };
@@ -39,14 +44,22 @@ export class Aof {
   totalBytes = 0;
   /** `totalBytes` after the last rewrite, or at the start. */
   baseBytes = 0;
+  /** The error of the fsync because of which the files are being replaced; otherwise null. */
+  recoversFrom: string | null = null;
+  /** Whether files may be left that could not be deleted. */
+  needsCleanup = false;
   readonly writer: AofWriter;
   readonly rewrite: AofRewrite;
 
   private readonly context: ServerContext;
   private readonly parts: AofParts;
-  private readonly lock = new FileLock();
+  private readonly lock: FileLock;
+  private drafts = 0;
+  private isManifestRead = true;
+  /** Whether this server has written the marker of a failed fsync. */
+  private isMarked = false;
   private isStarted = false;
-  /** The directory whose unlisted files have been set aside. */
+  /** The locked directory, whose unlisted files have been set aside. */
   private checkedPath = '';
   /** The part of `writer.appendedBytes` that is included in `totalBytes`. */
   private countedBytes = 0;
@@ -61,6 +74,7 @@ export class Aof {
     this.parts = parts;
     const { clock, config, log, latency } = context;
     const { rdbSave, replies } = parts;
+    this.lock = new FileLock(context.disk);
     this.writer = new AofWriter({
       settings: config.values,
       now: () => clock.now(),
@@ -73,10 +87,12 @@ export class Aof {
       offset: () => parts.replication.offset,
       scheduleFlush: () => replies.flushSoon(),
       synced: () => context.lifecycle.aofSynced(),
+      syncFailed: () => this.markUnsynced(),
     });
     this.rewrite = new AofRewrite(context, this, parts);
     config.onChange('appendonly', () => this.settingChanged());
     context.cron.every('append-only file', () => this.tick());
+    context.cron.every('AOF cleanup', () => this.retryCleanup(), CLEANUP_PERIOD_MS);
   }
 
   /** Memory of the buffer, in bytes. */
@@ -131,7 +147,8 @@ export class Aof {
 
   /** The last error in writing or syncing, for which write commands are refused; null without one. */
   get diskError(): string | null {
-    return this.state === 'off' ? null : (this.writer.writeError ?? this.writer.syncError);
+    const { recoversFrom, state, writer } = this;
+    return state === 'off' ? null : (writer.writeError ?? writer.syncError ?? recoversFrom);
   }
 
   /**
@@ -163,8 +180,19 @@ export class Aof {
 
   /** The first step of `loadAtStart`, for a server that is going to replace the files. @internal */
   findFiles(): void {
-    if (this.context.config.values.appendonly) this.lockAtStart();
-    this.readManifest();
+    const { config, log } = this.context;
+    if (config.values.appendonly) {
+      this.lockAtStart();
+      return this.readManifest();
+    }
+    try {
+      this.manifest = this.directory.readManifest();
+    } catch (error) {
+      if (error instanceof ManifestError) throw this.manifestFailure(error);
+      // The data is not in these files.
+      log.warning(`${this.failureText(error)}. That matters only if appendonly is turned on.`);
+      this.isManifestRead = false;
+    }
   }
 
   /** No AOF was loaded at the start: warns if the files on disk do not match `appendonly`. */
@@ -218,11 +246,10 @@ export class Aof {
     effects.removeSink(this.writer);
     this.parts.loading.empty();
     this.readManifest();
-    this.removeHistory();
     yield* new AofLoader(this.context, this, this.parts).load();
     effects.dirty = 0;
-    this.state = state;
-    if (state !== 'off') effects.addSink(this.writer);
+    if (state !== 'off') this.enter(state);
+    this.removeHistory();
   }
 
   /**
@@ -234,62 +261,95 @@ export class Aof {
     this.isStarted = true;
     if (!this.context.config.values.appendonly) return;
     try {
-      this.openAtStart();
+      this.makeFolder();
+      if (this.manifest.isEmpty) this.createAtStart();
+      else if (this.syncAtStart()) this.continueAtStart();
+      else this.replaceAtStart();
     } catch (error) {
       throw this.startRefused(error);
     }
-    this.state = 'on';
-    this.context.effects.addSink(this.writer);
   }
 
-  private openAtStart(): void {
-    const { directory } = this;
-    const { log } = this.context;
-    this.makeFolder(directory);
-    directory.removeTemporary();
-    const manifest = this.manifest.copy();
-    let isNew = false;
-    if (manifest.isEmpty) {
-      const format = this.baseFormat;
-      const base = manifest.addBase(directory.names.prefix, format);
-      this.rewrite.writeBaseNow(directory.vacate(base.name), format);
-      log.notice(`Creating AOF base file ${base.name} on server start`);
-      isNew = true;
+  private createAtStart(): void {
+    const { keyspace, log } = this.context;
+    this.writeFiles();
+    if (keyspace.size === 0) this.baseBytes = this.totalBytes = 0;
+    log.notice(`Creating AOF base file ${this.manifest.base?.name} on server start`);
+    log.notice(`Creating AOF incr file ${this.manifest.lastIncrement?.name} on server start`);
+  }
+
+  /** Further writes must not be confirmed before the loaded ones are on disk. Returns whether they are. */
+  private syncAtStart(): boolean {
+    const { directory, manifest, writer } = this;
+    if (directory.has(directory.unsyncedName)) return false;
+    try {
+      directory.syncAll(manifest);
+    } catch (error) {
+      writer.syncFailed(error);
     }
+    return writer.syncError === null;
+  }
+
+  private continueAtStart(): void {
+    const { directory } = this;
+    const manifest = this.manifest.copy();
     const last = manifest.lastIncrement;
     // New writes must not go into a file that precedes an unlisted one.
     const isContinued = last !== null && last.sequence === manifest.incrementSequence;
-    const file = isContinued ? last : manifest.addIncrement(directory.names.prefix);
-    this.openIncrement(directory, file.name, isContinued ? 'a' : 'w');
-    if (isNew || !isContinued) directory.writeManifest(manifest);
+    const { name } = isContinued ? last : manifest.addIncrement(directory.names.prefix);
+    this.openIncrement(directory, name, isContinued ? 'a' : 'w');
+    if (!isContinued) directory.writeManifest(manifest);
     this.manifest = manifest;
-    if (isNew && this.context.keyspace.size > 0) this.measureBase();
-    log.notice(
-      `${isContinued ? 'Opening' : 'Creating'} AOF incr file ${file.name} on server start`,
+    this.context.log.notice(
+      `${isContinued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`,
     );
-    this.removeHistory();
+    this.enter('on');
+    this.cleanUp();
   }
 
-  /** Creates the folder if necessary, locks its files, and sets aside those that its manifest does not list. @throws {StepError} */
+  /** If the disk still fails, the server starts, and rejects writes. */
+  private replaceAtStart(): void {
+    this.context.log.warning('An fsync of the AOF has failed: rewriting it on server start.');
+    try {
+      this.writeFiles();
+    } catch (error) {
+      this.logFailure(error);
+      this.beginRecovery(systemErrorText((isError(error) && error.cause) || error));
+    }
+  }
+
+  private enter(state: 'on' | 'waiting'): void {
+    if (this.state === 'off') this.context.effects.addSink(this.writer);
+    this.state = state;
+  }
+
+  /** Creates the folder if necessary, locks its files, and sets aside those that its manifest does not list. */
   makeFolder(directory = this.directory): void {
     this.lockFiles(directory);
     try {
-      directory.make();
+      directory.make(directory.path !== this.checkedPath);
     } catch (cause) {
       const { folder } = directory.names;
       throw new StepError(`Can't open or create append-only dir ${folder}`, { cause });
     }
+    if (!this.isManifestRead) this.manifest = directory.readManifest();
+    this.isManifestRead = true;
     if (directory.path !== this.checkedPath) {
       for (const name of directory.unlisted()) directory.setAside(name);
       this.checkedPath = directory.path;
+      this.needsCleanup = true;
     }
     directory.skipUnlistedNumbers(this.manifest);
+  }
+
+  newDraft(): AofDraft {
+    return new AofDraft(this.directory, ++this.drafts);
   }
 
   /** Opens an incremental file for further changes. @throws {StepError} */
   openIncrement(directory: AofDirectory, name: string, flags: 'a' | 'w'): void {
     const file = directory.openIncrement(name, flags);
-    this.writer.open(file, file.size);
+    this.writer.open(file, file.initialBytes);
   }
 
   /** @throws {LoadFailure} When the manifest cannot be read. The reason is logged. */
@@ -297,13 +357,17 @@ export class Aof {
     try {
       this.manifest = this.directory.readManifest();
     } catch (error) {
-      this.logFailure(error);
-      if (error instanceof ManifestError) {
-        const command = repairCommand(this.directory);
-        this.context.log.warning(`If the manifest is empty or zeroed, rebuild it with: ${command}`);
-      }
-      throw new LoadFailure();
+      throw this.manifestFailure(error);
     }
+  }
+
+  private manifestFailure(error: unknown): LoadFailure {
+    this.logFailure(error);
+    if (error instanceof ManifestError) {
+      const command = repairCommand(this.directory);
+      this.context.log.warning(`If the manifest is empty or zeroed, rebuild it with: ${command}`);
+    }
+    return new LoadFailure();
   }
 
   /** Whether the manifest lists history files, i.e. files replaced by a rewrite, and they are to be deleted. */
@@ -311,28 +375,98 @@ export class Aof {
     return this.manifest.history.length > 0 && !this.context.config.values.aofDisableAutoGc;
   }
 
-  /** Deletes the history files, and removes them from the manifest. */
-  removeHistory(): void {
+  /** Deletes the history files, and removes them from the manifest, which must be on disk. */
+  private removeHistory(logs = true): void {
     if (!this.hasHistory) return;
     const { directory } = this;
-    this.deleteHistory(directory);
-    directory.writeManifest(this.manifest);
+    const manifest = this.deleteHistory(directory, logs);
+    directory.writeManifest(manifest);
+    this.manifest = manifest;
   }
 
-  /** Deletes the history files, and removes them from the manifest in memory. */
-  deleteHistory(directory: AofDirectory): void {
-    for (const { name } of this.manifest.history) {
-      if (this.manifest.files.some((file) => file.name === name)) continue;
-      this.context.log.notice(`Removing the history file ${name} in the background`);
-      directory.remove(name);
+  /** Deletes the history files. Returns a manifest that lists only those which remain, so that none is forgotten. */
+  deleteHistory(directory: AofDirectory, logs = true): AofManifest {
+    const manifest = this.manifest.copy();
+    manifest.history = manifest.history.filter(({ name }) => {
+      if (manifest.files.some((file) => file.name === name)) return false;
+      if (logs) this.context.log.notice(`Removing the history file ${name} in the background`);
+      return !directory.remove(name);
+    });
+    return manifest;
+  }
+
+  /** Deletes all files that the AOF no longer needs. What fails is tried again. */
+  private cleanUp(logs = true): void {
+    try {
+      const isUnmarked = this.unmark();
+      const isClean = this.directory.removeUnfinished();
+      this.removeHistory(logs);
+      this.needsCleanup = !isUnmarked || !isClean || this.hasHistory;
+    } catch (error) {
+      if (logs) this.logFailure(error);
+      this.needsCleanup = true;
     }
-    this.manifest.history = [];
+  }
+
+  private retryCleanup(): void {
+    if (!this.needsCleanup || !this.context.dataset.maySnapshot) return;
+    const { directory } = this;
+    if (directory.path !== this.checkedPath) return;
+    try {
+      // It may be the sync of this manifest that has failed.
+      if (this.hasHistory) directory.writeManifest(this.manifest);
+    } catch {
+      return; // The first failure was logged.
+    }
+    this.cleanUp(false);
+  }
+
+  private markUnsynced(): void {
+    const { directory } = this;
+    try {
+      if (!this.isMarked) directory.touch(directory.unsyncedName);
+      this.isMarked = true;
+    } catch {
+      // `tick` tries again. The log has the error of the fsync.
+    }
+  }
+
+  /** Deletes the marker unless it is needed. Returns false if that fails. */
+  unmark(): boolean {
+    if (this.state !== 'on' || (this.writer.syncError ?? this.recoversFrom) !== null) return true;
+    const { directory } = this;
+    this.isMarked = false;
+    return directory.remove(directory.unsyncedName);
+  }
+
+  /** Stops appending to the files, and schedules their replacement. */
+  private beginRecovery(error: string): void {
+    if (this.recoversFrom === null)
+      this.context.log.warning('Writes are rejected until the AOF is rewritten.');
+    this.rewrite.abort();
+    this.writer.close();
+    this.writer.reset();
+    this.recoversFrom = error;
+    this.enter('waiting');
+    this.rewrite.isScheduled = true;
+  }
+
+  /** A new base and its manifest are on disk. */
+  baseInstalled(baseBytes: number): void {
+    if (this.recoversFrom !== null)
+      this.context.log.notice('AOF write error looks solved. The server can write again.');
+    this.recoversFrom = null;
+    this.baseBytes = this.totalBytes = baseBytes + this.writer.fileBytes;
+    this.enter('on');
   }
 
   /** Returns the log message for an error. */
   failureText(error: unknown): string {
-    if (!(error instanceof StepError)) return isError(error) ? error.message : String(error);
-    return `${error.message}: ${systemErrorText(error.cause)}`;
+    if (error instanceof StepError) return `${error.message}: ${systemErrorText(error.cause)}`;
+    if (error instanceof FileFailure)
+      return `Write error writing append only file on disk: ${systemErrorText(error.cause)}`;
+    if (pathOf(error) !== undefined) return `Can't read ${fileErrorText(error)}`;
+    return isError(error) ? error.message : String(error);
   }
 
   logFailure(error: unknown): void {
@@ -363,7 +497,11 @@ export class Aof {
   }
 
   private tick(): void {
-    if (this.state !== 'off' && !this.writer.isIdle) this.flush();
+    const { writer } = this;
+    if (this.state !== 'off' && !writer.isIdle && !this.flush()) return;
+    if (this.state !== 'off' && writer.syncError !== null && this.context.dataset.isSettled)
+      this.beginRecovery(writer.syncError);
+    if (this.recoversFrom !== null) this.markUnsynced();
     this.rewrite.tick();
   }
 
@@ -399,66 +537,74 @@ export class Aof {
     };
     if (rdbPath !== null && aofUseRdbPreamble) {
       this.rewrite.abort();
-      if (this.replaceFiles('rdb', reuse)) return;
+      if (this.tryReplacing(() => this.replaceFiles('rdb', reuse))) return;
     }
     // If the rewrite cannot start, it stays scheduled.
     this.turnOn();
   }
 
-  /**
-   * Replaces all files by a base with the present data, synchronously. Returns false if that fails.
-   *
-   * @param makeBase - Puts the base into the folder under this name.
-   */
-  private replaceFiles(format: BaseFormat, makeBase: (name: string) => void): boolean {
-    const { directory, writer } = this;
-    const { prefix } = directory.names;
-    let manifest: AofManifest;
-    let increment: DiskAppendFile | null = null;
+  /** Returns false if `replace` fails. The files then lack the present data. */
+  private tryReplacing(replace: () => void): boolean {
     try {
-      this.makeFolder(directory);
-      manifest = this.manifest.copy();
-      makeBase(manifest.addBase(prefix, format).name);
-      manifest.retireIncrements(0);
-      increment = directory.openIncrement(manifest.addIncrement(prefix).name, 'w');
-      directory.writeManifest(manifest);
+      this.makeFolder();
+      replace();
     } catch (error) {
       this.logFailure(error);
-      increment?.close();
-      // The manifest on disk may be the new one, which does not list the file that is written.
       this.lostChanges++;
       return false;
     }
-    this.manifest = manifest;
-    writer.reset();
-    writer.open(increment, 0);
-    this.recoveredChanges = this.lostChanges;
-    this.measureBase();
-    if (this.state === 'off') this.context.effects.addSink(writer);
-    this.state = 'on';
-    this.context.lifecycle.datasetStored('aof');
-    try {
-      this.removeHistory();
-    } catch (error) {
-      this.logFailure(error);
-    }
-    return true;
+    return this.writer.syncError === null;
   }
 
-  /** The base is new, and holds all data. */
-  private measureBase(): void {
-    this.baseBytes = this.directory.sizeOf(this.manifest.base?.name ?? '');
-    this.totalBytes = this.baseBytes;
+  private writeFiles(): void {
+    const { baseFormat: format, directory, rewrite } = this;
+    this.replaceFiles(format, (name) => rewrite.writeBaseNow(directory.pathOf(name), format));
+  }
+
+  /**
+   * Replaces all files by a base with the present data, synchronously. If it throws, the old files are still in use.
+   *
+   * @param makeBase - Puts the base into the folder under this name.
+   */
+  private replaceFiles(format: BaseFormat, makeBase: (name: string) => void): void {
+    const { directory, writer } = this;
+    const [draft, manifest] = [this.newDraft(), this.manifest.copy()];
+    const base = manifest.addBase(directory.names.prefix, format);
+    manifest.retireIncrements(0);
+    const increment = manifest.addIncrement(directory.names.prefix);
+    let baseBytes: number;
+    try {
+      draft.announce([base, increment]);
+      makeBase(base.name);
+      baseBytes = directory.sizeOf(base.name);
+      draft.createIncrement(increment.name);
+      draft.stageNow(manifest);
+      draft.adopt();
+    } catch (error) {
+      draft.discard();
+      this.needsCleanup = true;
+      throw error;
+    }
+    this.manifest = manifest;
+    this.recoveredChanges = this.lostChanges;
+    writer.reset();
+    writer.open(draft.takeIncrement(), 0);
+    try {
+      directory.sync();
+    } catch (error) {
+      this.enter('on');
+      return writer.syncFailed((error as StepError).cause);
+    }
+    this.baseInstalled(baseBytes);
+    this.context.lifecycle.datasetStored('aof');
+    this.cleanUp();
   }
 
   private turnOff(): void {
     const { log } = this.context;
     this.flush();
-    try {
-      this.writer.syncNow();
-    } catch (error) {
-      log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
-    }
+    this.writer.seal();
+    this.recoversFrom = null;
     this.context.effects.removeSink(this.writer);
     this.writer.close();
     this.writer.reset();
@@ -469,20 +615,20 @@ export class Aof {
     }
     this.rewrite.abort();
     this.lock.release();
+    this.checkedPath = '';
     this.context.lifecycle.aofSynced();
   }
 
   /** Turns the append-only file on. Returns false if the first rewrite could not be started: it is then scheduled. */
   private turnOn(): boolean {
-    const { dataset, effects, log } = this.context;
+    const { dataset, log } = this.context;
     if (this.rewrite.inProgress) {
       log.notice(
         'AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.',
       );
       this.rewrite.abort();
     }
-    this.state = 'waiting';
-    effects.addSink(this.writer);
+    this.enter('waiting');
     if (!dataset.maySnapshot) {
       this.rewrite.isScheduled = true;
       log.notice(
@@ -501,7 +647,8 @@ export class Aof {
   beforeShutdown(options: ShutdownOptions): boolean {
     const { log } = this.context;
     const isForced = options.has('force');
-    const wasFirstRewrite = this.state === 'waiting' && this.rewrite.inProgress;
+    const wasFirstRewrite =
+      this.state === 'waiting' && this.rewrite.inProgress && this.recoversFrom === null;
     if (wasFirstRewrite) {
       log.warning(`Writing initial AOF${isForced ? '. Exit anyway.' : ", can't exit."}`);
       if (!isForced) return false;
@@ -531,10 +678,7 @@ export class Aof {
   }
 
   private rewriteNow(): boolean {
-    const { baseFormat: format, directory, rewrite } = this;
-    return this.replaceFiles(format, (name) =>
-      rewrite.writeBaseNow(directory.vacate(name), format),
-    );
+    return this.tryReplacing(() => this.writeFiles());
   }
 
   /** At shutdown: appends the replication ID and offset, so that a partial resync is possible after the restart. */

@@ -1,16 +1,16 @@
 /** Loads RDB files, when the server starts and for DEBUG RELOAD. Meanwhile most commands get the error LOADING. */
 
-import fs from 'node:fs';
 import { sleep } from '../../datatypes/clock.js';
 import { loopIterations } from '../../datatypes/event-loop.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
+import { type DiskFile, unlessMissing } from '../../persistence/disk.js';
 import { RdbFile } from '../../persistence/rdb-file.js';
 import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-load.js';
-import { systemErrorText } from '../../persistence/strerror.js';
+import { fileErrorText, pathOf, systemErrorText } from '../../persistence/strerror.js';
 import type { AuxiliaryLoad } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
-import { codeOf, traceOf } from '../../protocol/thrown.js';
+import { traceOf } from '../../protocol/thrown.js';
 import type { Client } from '../clients/state/client.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
@@ -149,14 +149,14 @@ export class Loading {
    * `end`, in the same step in which it makes use of the data.
    *
    * @param endsServer - Whether the server ends when that fails.
-   * @param file - Its descriptor, which is closed at the end. Default: that of `dbfilename`.
+   * @param file - It is closed at the end. Default: `dbfilename`.
    * @throws {LoadFailure}
    */
   async load(rules: LoadRules, endsServer = true, file = this.open()): Promise<boolean> {
     const { clock, config } = this.context;
     if (file === null) return false;
     try {
-      const generation = this.begin(fs.fstatSync(file).size);
+      const generation = this.begin(file.size);
       const source = new RdbFile(file, this.verifiesChecksums);
       const loader = this.makeLoader(rules, source);
       const interval = config.values.loadingProcessEventsIntervalBytes;
@@ -180,7 +180,7 @@ export class Loading {
     } catch (error) {
       throw error instanceof LoadFailure ? error : this.failure(error, endsServer);
     } finally {
-      fs.closeSync(file);
+      file.close();
     }
     return true;
   }
@@ -227,8 +227,8 @@ export class Loading {
   loadNow(rules: LoadRules, path?: string): void {
     const file = this.open(path);
     if (file === null) throw new LoadFailure();
-    this.begin(fs.fstatSync(file).size);
     try {
+      this.begin(file.size);
       const source = new RdbFile(file, this.verifiesChecksums);
       const loader = this.makeLoader(rules, source);
       while (!loader.isDone) source.feed(loader);
@@ -236,7 +236,7 @@ export class Loading {
     } catch (error) {
       throw this.failure(error);
     } finally {
-      fs.closeSync(file);
+      file.close();
       this.end();
     }
   }
@@ -281,12 +281,12 @@ export class Loading {
   }
 
   /** Opens the RDB file. Returns null if there is none. @throws {LoadFailure} When it cannot be opened. */
-  private open(path?: string): number | null {
-    const { values } = this.context.config;
+  private open(path?: string): DiskFile | null {
+    const { config, disk } = this.context;
+    const { values } = config;
     try {
-      return fs.openSync(path ?? filePath(values, values.dbfilename), 'r');
+      return unlessMissing(() => disk.open(path ?? filePath(values, values.dbfilename), 'r'));
     } catch (error) {
-      if (codeOf(error) === 'ENOENT') return null;
       this.context.log.warning(
         `Fatal error: can't open the RDB file ${values.dbfilename} for reading: ${systemErrorText(error)}`,
       );
@@ -427,6 +427,10 @@ export class Loading {
    */
   failure(error: unknown, endsServer = true): LoadFailure {
     const { log } = this.context;
+    if (pathOf(error) !== undefined) {
+      log.warning(`Can't read ${fileErrorText(error)}`);
+      return new LoadFailure(false);
+    }
     if (!(error instanceof RdbFailure)) {
       log.warning(
         error === HEAP_FULL

@@ -6,6 +6,7 @@
 
 import { dirname, join } from 'node:path';
 import { nextIteration } from '../../datatypes/event-loop.js';
+import { newTemporaryName } from '../../persistence/disk.js';
 import {
   BackgroundFile,
   BlockingFile,
@@ -22,7 +23,7 @@ import type { Snapshot, SnapshotParts, SnapshotSink } from '../../persistence/sn
 import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { traceOf } from '../../protocol/thrown.js';
-import { filePath, newTemporaryName } from '../config/file-path.js';
+import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
@@ -70,7 +71,7 @@ export class RdbSave implements SnapshotJob {
   private readonly memoryUsage: MemoryUsage;
   private running: Running | null = null;
   private triedAtMs = 0;
-  private readonly lock = new FileLock();
+  private readonly lock: FileLock;
   /** The server that `warnIfShared` last warned about. */
   private otherServer: string | null = null;
   /** The save before the exit, while it is being written. */
@@ -79,6 +80,7 @@ export class RdbSave implements SnapshotJob {
   constructor(context: ServerContext, { memoryUsage }: RdbSaveParts) {
     this.context = context;
     this.memoryUsage = memoryUsage;
+    this.lock = new FileLock(context.disk);
     this.lastSavedAtMs = context.startedAtMs;
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
   }
@@ -90,7 +92,7 @@ export class RdbSave implements SnapshotJob {
     try {
       other = this.lock.take(config.path('dir'), config.values.dbfilename);
     } catch {
-      return; // There is no such folder: the save will report that.
+      return; // The folder is missing or unreadable: the save will report that.
     }
     if (other !== null && other !== this.otherServer) {
       log.warning(`${this.path} is also written by ${other}: each save replaces the other's data`);

@@ -1,9 +1,8 @@
 /** RDB files that only carry data from one step to the next: those of a full sync, and of DEBUG RELOAD. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { removeQuietly } from '../../persistence/disk.js';
+import { newTemporaryName } from '../../persistence/disk.js';
 import type { Config } from '../config/config.js';
-import { newTemporaryName } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
 
@@ -35,5 +34,5 @@ export function transitFile(
 ): TransitFile {
   if (!usesScratchFiles(config)) return { path: usualPath, isScratch: false, release() {} };
   const path = join(tmpdir(), newTemporaryName('scratch-', 'rdb'));
-  return { path, isScratch: true, release: () => removeQuietly(disk, path) };
+  return { path, isScratch: true, release: () => disk.discard(path) };
 }

@@ -1,33 +1,47 @@
-/** Deletes the temporary files that servers left in `dir` when they were killed. Each can be as large as the dataset. */
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+/** Deletes the temporary files that servers left when they were killed. Each can be as large as the dataset. */
+import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { removeQuietly } from '../../persistence/disk.js';
+import type { Disk } from '../../persistence/disk.js';
 import { codeOf } from '../../protocol/thrown.js';
+import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
+import type { LogWriter } from '../log/log.js';
 
 /** The names of `newTemporaryName`. Valkey's have no random part, and are left alone. */
 const TEMPORARY = /^temp-[a-z-]*(\d+)\.[0-9a-f]{8}\.\w+$/;
 
+/** Looks in `dir`, and beside each file that the server may replace. */
 export function removeStaleFiles({ config, disk, log }: ServerContext): void {
-  const dir = config.path('dir');
+  const { values } = config;
+  const names = [values.aclfile, values.clusterEnabled ? values.clusterConfigFile : ''];
+  const paths = names.flatMap((name) => (name === '' ? [] : filePath(values, name)));
+  const directoryOf = (path: string) => {
+    try {
+      return dirname(disk.realPath(path));
+    } catch {
+      return dirname(path); // It may be missing.
+    }
+  };
+  const others = paths.concat(config.file ?? []).map(directoryOf);
+  for (const dir of new Set([config.path('dir'), ...others])) removeStaleFilesIn(dir, disk, log);
+}
+
+export function removeStaleFilesIn(dir: string, disk: Disk, log: LogWriter): void {
   try {
-    for (const name of readdirSync(dir)) {
+    for (const name of disk.list(dir)) {
       const pid = TEMPORARY.exec(name)?.[1];
-      if (pid === undefined || isInUse(join(dir, name), Number(pid))) continue;
+      if (pid === undefined || isInUse(disk, join(dir, name), Number(pid))) continue;
       log.notice(`Removing the temporary file ${name} of a process that has ended`);
-      removeQuietly(disk, join(dir, name));
+      disk.discard(join(dir, name));
     }
   } catch (error) {
     log.notice(`Cannot look for temporary files in ${dir}: ${codeOf(error)}`);
   }
 }
 
-function isInUse(path: string, pid: number): boolean {
+function isInUse(disk: Disk, path: string, pid: number): boolean {
   // In a container, each start has the same process ID.
-  if (pid === process.pid) {
-    return (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0) >= performance.timeOrigin;
-  }
+  if (pid === process.pid) return (disk.stat(path)?.modifiedAtMs ?? 0) >= performance.timeOrigin;
   try {
     return process.kill(pid, 0);
   } catch (error) {

@@ -56,10 +56,10 @@ export function startCluster(
   }
 }
 
-function lockNodesFile({ config: { values }, log, shutdown }: ServerContext): void {
+function lockNodesFile({ config: { values }, disk, log, shutdown }: ServerContext): void {
   const name = values.clusterConfigFile;
   const path = filePath(values, name);
-  const lock = new FileLock();
+  const lock = new FileLock(disk);
   let holder: string | null;
   try {
     holder = lock.take(dirname(path), basename(path));

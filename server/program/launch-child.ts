@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { isSpecialFile } from '../../persistence/special-file.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import type { Config } from '../config/config.js';
 import type { ConfigTexts } from '../config/file.js';
 import { startAgain } from '../context/own-program.js';
@@ -30,7 +31,14 @@ export function launchChild({ args, config, env, output, texts }: LaunchOptions)
 
 /** The texts that a child cannot read for itself. */
 export function unrepeatable(texts: ConfigTexts): ConfigTexts {
-  const isLost = (path: string) => path === STDIN || isSpecialFile(path) || !existsSync(path);
+  const isMissing = (path: string) => {
+    try {
+      return new SystemDisk().stat(path) === null;
+    } catch {
+      return false; // The child reads it, or reports the error.
+    }
+  };
+  const isLost = (path: string) => path === STDIN || isSpecialFile(path) || isMissing(path);
   return new Map([...texts].filter(([path]) => isLost(path)));
 }
 

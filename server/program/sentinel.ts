@@ -1,6 +1,5 @@
 /** The program as a Sentinel: `valkey-ts file.conf --sentinel`, or by a name such as `valkey-sentinel`. */
-import { accessSync, constants } from 'node:fs';
-import { isSpecialFile } from '../../persistence/special-file.js';
+import type { Disk } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { Config } from '../config/config.js';
 import { FatalConfigError, fatalText, type SentinelDirective } from '../config/file.js';
@@ -29,8 +28,8 @@ export function useSentinelDefaults(config: Config): void {
  * @throws {FatalConfigError} When a line in it is not valid.
  */
 export function makeSentinel(server: Server, directives: readonly SentinelDirective[]): void {
-  const { config } = server.context;
-  refuseWithoutFile(config.file);
+  const { config, disk } = server.context;
+  refuseWithoutFile(disk, config.file);
   const service = new SentinelService(server.context, server);
   const fault = service.read(directives);
   if (fault !== undefined) throw new FatalConfigError(fatalText(VERSION, fault));
@@ -38,12 +37,12 @@ export function makeSentinel(server: Server, directives: readonly SentinelDirect
 }
 
 /** A Sentinel that forgot its votes could vote twice. */
-function refuseWithoutFile(file: string | undefined): void {
-  if (file === undefined || isSpecialFile(file)) {
+function refuseWithoutFile(disk: Disk, file: string | undefined): void {
+  if (file === undefined || disk.isSpecial(file)) {
     throw new StartRefused('Sentinel needs config file on disk to save state. Exiting...');
   }
   try {
-    accessSync(file, constants.W_OK);
+    disk.checkWritable(file);
   } catch (error) {
     const reason = systemErrorText(error);
     throw new StartRefused(`Sentinel config file ${file} is not writable: ${reason}. Exiting...`);

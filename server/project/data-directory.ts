@@ -1,6 +1,8 @@
 /** Decides where a relative `dir` of `valkey-ts.config.json` starts. */
-import { readdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { fileErrorText } from '../../persistence/strerror.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
+import { codeOf } from '../../protocol/thrown.js';
 
 /** What a server or a cluster stores in `dir` by default. */
 const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0)$/;
@@ -34,8 +36,12 @@ export function anchorDir(
 
 function hasData(directory: string, names: readonly unknown[]): boolean {
   try {
-    return readdirSync(directory).some((name) => DATA_NAME.test(name) || names.includes(name));
-  } catch {
-    return false;
+    return new SystemDisk()
+      .list(directory)
+      .some((name) => DATA_NAME.test(name) || names.includes(name));
+  } catch (cause) {
+    // A file has that name.
+    if (codeOf(cause) === 'ENOTDIR') return false;
+    throw new Error(`Cannot read ${fileErrorText(cause)}`, { cause });
   }
 }

@@ -1,6 +1,7 @@
 /** Reads `valkey-ts.config.json`, which describes the servers of `valkey-ts exec` and `valkey-ts/register`. */
-import { existsSync } from 'node:fs';
+
 import { dirname, join } from 'node:path';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { readTextFile } from '../../persistence/text-file.js';
 import {
   A_STRING,
@@ -12,6 +13,7 @@ import {
   TRUE_OR_FALSE,
   wholeNumber,
 } from '../../protocol/checks.js';
+import { codeOf } from '../../protocol/thrown.js';
 import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from '../in-process/data-options.js';
 import type { ClusterOptions, SentinelOptions } from '../in-process/options.js';
 import {
@@ -132,10 +134,20 @@ export function findProjectFile(
   dataNames: readonly string[] = [],
 ): ProjectFile | null {
   const path = join(directory, PROJECT_FILE);
-  if (existsSync(path)) return readProjectFile(path, usual, dataNames);
+  if (mayExist(path)) return readProjectFile(path, usual, dataNames);
   return dirname(directory) === directory
     ? null
     : findProjectFile(dirname(directory), usual, dataNames);
+}
+
+/** Without the file, a server would not get its `dir`. So after an error of the disk, reading it decides. */
+function mayExist(path: string): boolean {
+  try {
+    return new SystemDisk().stat(path) !== null;
+  } catch (error) {
+    // The search also passes directories that this process may not enter.
+    return codeOf(error) === 'EIO';
+  }
 }
 
 /** Including those of its Sentinels. */

@@ -16,6 +16,7 @@ import type { SentinelDirective } from '../config/file.js';
 import { filePath } from '../config/file-path.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
 import type { ServerContext } from '../context/context.js';
+import { removeStaleFiles } from '../persistence/stale-files.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import { SentinelLinks } from './links.js';
 import { SentinelNames } from './names.js';
@@ -23,6 +24,7 @@ import { SentinelScripts } from './scripts.js';
 
 /** Each tick has a random frequency from this up to twice as much. */
 const MIN_HZ = 10;
+const SAVE_RETRY_MS = 1000;
 const ID_DIGITS = 40;
 /** The exit code of SENTINEL SIMULATE-FAILURE. */
 const CRASH_CODE = 99;
@@ -40,6 +42,8 @@ export class SentinelService implements SentinelHost {
   private readonly logic: Sentinel;
   private readonly links: SentinelLinks;
   private timer: Timer | null = null;
+  /** When the last save has failed, on the scale of `Clock.elapsedMs`; null if it has succeeded. */
+  private unsavedAtMs: number | null = null;
 
   constructor(context: ServerContext, parts: SentinelParts) {
     this.context = context;
@@ -80,6 +84,7 @@ export class SentinelService implements SentinelHost {
   start(): void {
     const { clock, log, secrets, shutdown } = this.context;
     const { state } = this.sentinel;
+    if (this.context.config.file !== undefined) removeStaleFiles(this.context);
     if (state.id === '') {
       state.id = secrets.hex(ID_DIGITS);
       this.save();
@@ -94,6 +99,9 @@ export class SentinelService implements SentinelHost {
   }
 
   private tick(): void {
+    const { context, unsavedAtMs } = this;
+    if (unsavedAtMs !== null && context.clock.elapsedMs() - unsavedAtMs >= SAVE_RETRY_MS)
+      this.save(true);
     this.sentinel.tick();
     this.scripts.tick(dateWithoutSkips(this.context.clock));
   }
@@ -146,23 +154,32 @@ export class SentinelService implements SentinelHost {
     return this.names.isResolving(host);
   }
 
-  save(): boolean {
-    const { config, log } = this.context;
+  /** A save that fails is repeated until it succeeds. @param isRetry - Whether its failure was logged before. */
+  save(isRetry = false): boolean {
+    const { clock, config, disk, log } = this.context;
     const { file, users } = this.parts.acl;
     // In a test's process nothing outlives the Sentinel. The program does not start without a file.
     if (config.file === undefined) return true;
     try {
-      rewriteConfigFile(config.file, config, {
-        acl: file.isSet ? [] : users.lines,
-        sentinel: configurationLines(this.logic.state),
-      });
+      rewriteConfigFile(
+        config.file,
+        config,
+        {
+          acl: file.isSet ? [] : users.lines,
+          sentinel: configurationLines(this.logic.state),
+        },
+        disk,
+      );
     } catch (error) {
       const reason = systemErrorText(error);
-      log.warning(
-        `WARNING: Sentinel was not able to save the new configuration on disk!!!: ${reason}`,
-      );
+      if (!isRetry)
+        log.warning(
+          `WARNING: Sentinel was not able to save the new configuration on disk!!!: ${reason}`,
+        );
+      this.unsavedAtMs = clock.elapsedMs();
       return false;
     }
+    this.unsavedAtMs = null;
     log.notice('Sentinel new configuration saved on disk');
     return true;
   }

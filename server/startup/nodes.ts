@@ -1,6 +1,7 @@
 /** What differs between the nodes of a cluster that starts as a whole: with `--shards`, `exec --shards` or `createCluster`. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileErrorText } from '../../persistence/strerror.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters/table.js';
 
@@ -65,21 +66,29 @@ export function settingsOfNode(
 export function unloadedData(config: Config, own: StoredLayout | 'none' | null): string[] {
   const [shard, node] = [directoryOfNode(config, 'shard', 0), directoryOfNode(config, 'node', 0)];
   const warnings: string[] = [];
-  if (own !== 'shard' && existsSync(shard)) {
+  const exists = (path: string) => {
+    try {
+      return new SystemDisk().stat(path) !== null;
+    } catch (error) {
+      warnings.push(`Cannot look for data that is not loaded: ${fileErrorText(error)}`);
+      return false;
+    }
+  };
+  if (own !== 'shard' && exists(shard)) {
     warnings.push(
       own === null
         ? `${shard} belongs to a cluster: without --shards, its data is not loaded.`
         : `${shard} is from the standalone server's --shards, and is not loaded.`,
     );
   }
-  if (own !== 'node' && existsSync(node)) {
+  if (own !== 'node' && exists(node)) {
     const origin = own === 'shard' ? 'exec --shards or createCluster' : 'a run with --shards';
     const reason = own === 'none' ? ', because neither save nor appendonly is set' : '';
     warnings.push(`${node} is from ${origin}, and is not loaded${reason}.`);
   }
   // `--shards` rejects a single server's files, or warns, by itself.
   const names = own === 'node' ? [config.path('dbfilename'), config.path('appenddirname')] : [];
-  const single = names.map((name) => join(config.path('dir'), name)).find(existsSync);
+  const single = names.map((name) => join(config.path('dir'), name)).find(exists);
   if (single !== undefined)
     warnings.push(`${single} is from a run without --shards, and is not loaded.`);
   return warnings;

@@ -58,6 +58,7 @@ function makeWriter(settings: Partial<AofWriterSettings> = {}) {
     notice: (message) => log.push(message),
     warning: (message) => log.push(message),
     addLatency() {},
+    syncFailed: () => log.push('the host is told'),
     isSaving: () => state.isSaving,
     errorText: (error) => (error instanceof Error ? error.message : String(error)),
     offset: () => state.offset,
@@ -148,7 +149,7 @@ t.test('everysec: there is one fsync per second, in the background', async (t) =
   t.equal(writer.pendingSyncs, 0);
   t.equal(writer.syncedOffset, SET.length, 'not the request that came later');
   writer.flush();
-  writer.syncNow();
+  writer.seal();
   state.offset += 100;
   t.equal(writer.syncedOffset, 2 * SET.length + 100, 'what only replicas get is in no file');
 });
@@ -194,20 +195,33 @@ t.test('a full disk: a partial write is removed and tried again', async (t) => {
   t.equal(log[1], 'AOF write error looks solved. The server can write again.');
 });
 
-t.test('an fsync that fails in the background is an error until one succeeds', async (t) => {
+t.test('a failed fsync is not repeated, and nothing counts as synced after it', async (t) => {
   const { append, clock, disk, log, writer } = makeWriter();
   append();
   writer.flush();
   await clock.advance(1000);
   writer.flush();
-  disk.waiting[0]?.(new Error('Input/output error'));
+  disk.waiting[0](new Error('Input/output error'));
   t.equal(writer.syncError, 'Input/output error');
-  t.equal(log[0], 'Fail to fsync the AOF file: Input/output error');
+  t.strictSame(log, ['Fail to fsync the AOF file: Input/output error', 'the host is told']);
   await clock.advance(1000);
   writer.flush();
-  disk.waiting[1]?.(null);
-  t.equal(writer.syncError, null);
+  t.equal(writer.seal(), false);
+  t.strictSame([disk.waiting.length, disk.syncs, writer.syncedOffset], [1, 0, 0]);
 });
+
+for (const error of [null, new Error('Input/output error')]) {
+  t.test(`an fsync counts only when an overlapping one has ended, with ${error}`, async (t) => {
+    const { append, clock, disk, writer } = makeWriter();
+    append();
+    await clock.advance(1000);
+    writer.flush();
+    t.equal(writer.seal(), true);
+    t.equal(writer.syncedOffset, 0);
+    disk.waiting[0](error);
+    t.equal(writer.syncedOffset, error === null ? SET.length : 0);
+  });
+}
 
 t.test('no-appendfsync-on-rewrite: no fsync while a snapshot is written', async (t) => {
   const { append, disk, state, writer } = makeWriter({

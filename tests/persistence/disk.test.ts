@@ -2,7 +2,8 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { readFully, readWholeFile, SystemDisk, writeWhole } from '../../persistence/disk.js';
+import { readWholeFile, writeWhole } from '../../persistence/disk.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 
 const failure = (code: string) => Object.assign(new Error(code), { code });
 
@@ -79,16 +80,17 @@ t.test('a file is removed even when no descriptor is free', async (t) => {
 t.test('reads go on after a short read and after EINTR', async (t) => {
   const text = 'abcdefghij'.repeat(7000);
   const path = fileWith(t, text);
+  const disk = new SystemDisk();
   let calls = 0;
   const grudging = (read, descriptor, bytes, start, length, position) => {
     if (calls++ % 2 === 0) throw failure('EINTR');
     return read(descriptor, bytes, start, Math.min(length, 999), position);
   };
-  t.equal(String(await patched('readSync', grudging, () => readWholeFile(path))), text);
-  const descriptor = fs.openSync(path, 'r');
+  t.equal(String(await patched('readSync', grudging, () => readWholeFile(disk, path))), text);
+  const file = disk.open(path, 'r');
   const bytes = Buffer.alloc(5000);
-  const read = () => readFully(descriptor, bytes, 1, 4999, text.length - 3000);
+  const read = () => file.read(bytes, 1, 4999, text.length - 3000);
   t.equal(await patched('readSync', grudging, read), 3000);
   t.equal(bytes.toString('latin1', 1, 3001), text.slice(-3000));
-  fs.closeSync(descriptor);
+  file.close();
 });

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import t from 'tap';
 import { FileLock } from '../../persistence/file-lock.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { notUnderWine } from '../helpers/platform.js';
 import { temporaryFolder } from '../helpers/program.js';
 
@@ -9,7 +10,11 @@ t.test(
   'a lock holds although /proc does not show its holder',
   notUnderWine('exclusive named pipes'),
   async (t) => {
-    const [directory, first, second] = [temporaryFolder(t), new FileLock(), new FileLock()];
+    const [directory, first, second] = [
+      temporaryFolder(t),
+      new FileLock(new SystemDisk()),
+      new FileLock(new SystemDisk()),
+    ];
     t.equal(first.take(directory, 'files'), null);
     const { restore } = t.capture(fs, 'readFileSync', () => '');
     syncBuiltinESMExports();

@@ -1,15 +1,16 @@
 /**
- * The disk of one process. Files are real, so that loaders can read them, but asynchronous calls take virtual time, calls
+ * The disk of one process. Files are real, so that loaders can read them, but asynchronous calls take virtual time, changes
  * fail on demand, and a power cut takes what was not synced.
  */
 import fs from 'node:fs';
 import type { Random } from '../../datatypes/random.js';
-import type { Disk, DiskFile, OpenFlags } from '../../persistence/disk.js';
+import type { DiskFile, DiskFolder, OpenFlags } from '../../persistence/disk.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import type { Timeline } from './clock.js';
 
 const ERROR_CODES = ['ENOSPC', 'EIO'];
 
-export class SimulatedDisk implements Disk {
+export class SimulatedDisk extends SystemDisk {
   /** The longest time that an asynchronous call takes, in ms. */
   latencyMs = 2;
   /** Whether a call has failed. */
@@ -24,6 +25,7 @@ export class SimulatedDisk implements Disk {
   private readonly files = new Map<string, { syncedBytes: number }>();
 
   constructor(timeline: Timeline, random: Random) {
+    super();
     this.timeline = timeline;
     this.random = random;
   }
@@ -73,6 +75,7 @@ export class SimulatedDisk implements Disk {
   }
 
   open(path: string, flags: OpenFlags): DiskFile {
+    if (flags === 'r') return super.open(path, flags);
     const descriptor = this.call(() => fs.openSync(path, flags), -1);
     const size = () => (this.descriptors.has(descriptor) ? fs.fstatSync(descriptor).size : 0);
     if (descriptor >= 0) this.descriptors.add(descriptor);
@@ -109,6 +112,7 @@ export class SimulatedDisk implements Disk {
         return size();
       },
       write,
+      copyAccess() {},
       writeAsync: (bytes, start, end) => during(() => write(bytes, start, end)),
       truncate: (bytes) =>
         this.call(() => {
@@ -152,6 +156,10 @@ export class SimulatedDisk implements Disk {
 
   makeFolder(path: string): void {
     this.call(() => fs.mkdirSync(path));
+  }
+
+  openFolder(): DiskFolder {
+    return { sync: () => this.syncFolder(), syncAsync: () => this.syncFolderAsync(), close() {} };
   }
 
   syncFolder(): void {

@@ -13,7 +13,7 @@ import type { LocalNetwork } from '../../server/in-process/network/local-network
 import { ServerNetwork } from '../../server/in-process/network/server-network.js';
 import { builtInModule } from '../../server/modules/code.js';
 import { BUILT_IN_MODULES } from '../../server/modules/names.js';
-import { Server } from '../../server/server.js';
+import { Server, type ServerParts } from '../../server/server.js';
 import { Tls } from '../../server/tls/tls.js';
 import { type Contents, contentsOf } from '../helpers/contents.js';
 import { simulateFullHeap } from '../helpers/full-heap.js';
@@ -23,7 +23,7 @@ import type { DRAWN } from './settings.js';
 
 export const PORT = 6379;
 export const BUS_PORT = 16_379;
-const TABLE = new CommandTable(COMMANDS);
+export const TABLE = new CommandTable(COMMANDS);
 const SILENT = { debug() {}, verbose() {}, notice() {}, warning() {} };
 const DAY_MS = 86_400_000;
 /** Lines of the log that mean a fault, unless it was injected. */
@@ -86,7 +86,7 @@ export class Machine {
   wasLoadingAtStop = false;
   private readonly site: Site;
   private readonly network: ServerNetwork;
-  private closing: Promise<void> = Promise.resolve();
+  protected closing: Promise<void> = Promise.resolve();
 
   constructor(site: Site, name: string, settings: Record<string, string>, skewMs: number) {
     this.site = site;
@@ -124,16 +124,11 @@ export class Machine {
     };
     this.disk = new SimulatedDisk(site.timeline, site.random);
     const server = new Server({
-      config: configOf({
-        ...this.settings,
-        ...(this.handicap === 'databases' && { databases: '2' }),
-      }),
+      ...this.setup(),
       clock: this.clock,
-      disk: this.disk,
       network: this.network,
       log: { ...SILENT, notice: log, warning: log },
       seed: site.random.uint32(),
-      commands: TABLE.copy(),
       process: {
         exit: (code) => this.server === server && site.exited(this, code),
         roleChanged() {},
@@ -170,7 +165,15 @@ export class Machine {
     });
   }
 
-  private async load(server: Server): Promise<void> {
+  protected setup(): Pick<ServerParts, 'commands' | 'config' | 'disk'> {
+    const config = configOf({
+      ...this.settings,
+      ...(this.handicap === 'databases' && { databases: '2' }),
+    });
+    return { commands: TABLE.copy(), config, disk: this.disk };
+  }
+
+  protected async load(server: Server): Promise<void> {
     const { cluster, lifecycle, primaryLink } = server;
     cluster?.load();
     await lifecycle.startFromDisk();

@@ -103,12 +103,19 @@ export class CatalogGossip {
       others.map((node) => [node, request]),
     );
     const saving = new Countdown();
-    this.save(saving.begin());
+    const saved = saving.begin();
+    let unsaved: string | null = null;
+    this.save((reason) => {
+      unsaved = reason;
+      saved();
+    });
     yield* saving.ended();
     for (const outcome of yield* answers) {
       if ('parts' in outcome) this.merge(outcome.parts.map((part) => JSON.parse(part)));
     }
     this.update();
+    if (unsaved !== null)
+      throw failure(`ERR The change is in effect, but not saved yet. ${unsaved}`);
     return entries.every(({ database, meaning, name }) =>
       isSameDefinition(meaning, catalog.get(database, name)?.meaning),
     );
@@ -212,7 +219,7 @@ export class CatalogGossip {
     }
   }
 
-  private save(done: () => void): void {
+  private save(done: (failure: string | null) => void): void {
     const { catalog } = this;
     this.savedRevision = catalog.revision;
     this.cluster.save(

@@ -167,7 +167,7 @@ function rewriteWholeConfig(call: ServerCall): void {
   const { config } = call.server.context;
   if (config.file === undefined) throw configRewriteForceAllFailed('Bad address');
   try {
-    rewriteConfigFile(config.file, config, { all: true });
+    rewriteConfigFile(config.file, config, { all: true }, call.server.context.disk);
   } catch (error) {
     throw configRewriteForceAllFailed(systemErrorText(error));
   }

@@ -1,14 +1,16 @@
 /** The directory of an in-process cluster that keeps its data: a subdirectory for each node, and a file with the layout. */
-import { existsSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
 import { SLOT_COUNT } from '../../../datatypes/store/slots/slots.js';
+import { readWholeFile, unlessMissing } from '../../../persistence/disk.js';
 import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
+import { SystemDisk } from '../../../persistence/system-disk.js';
 import { wholeNumber } from '../../../protocol/checks.js';
 import type { Config } from '../../config/config.js';
+import { removeStaleFilesIn } from '../../persistence/stale-files.js';
 import { directoryOfNode } from '../../startup/nodes.js';
-import { failure } from '../storage.js';
+import { failure, unreadable } from '../storage.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import type { ClusterMember } from './cluster-member.js';
 import { inferredLayout, mismatchOf, type StoredNode, storedNode } from './inferred-layout.js';
@@ -26,6 +28,7 @@ interface LayoutFile {
 /** @internal */
 export class ClusterDirectory {
   layout: ClusterLayout;
+  private readonly disk = new SystemDisk();
   private readonly config: Config;
   private readonly path: string;
   private readonly file: string;
@@ -44,8 +47,16 @@ export class ClusterDirectory {
     this.shards = shards;
     this.layout = newLayout(shards, nodeCount);
     // The loss of one subdirectory must not hide the later ones.
-    const hasNode = (i: number) => existsSync(this.pathOf(i)) || existsSync(this.pathOf(i + 1));
+    const hasNode = (i: number) => this.exists(this.pathOf(i)) || this.exists(this.pathOf(i + 1));
     while (hasNode(this.storedCount)) this.storedCount++;
+  }
+
+  private exists(path: string): boolean {
+    try {
+      return this.disk.stat(path) !== null;
+    } catch (error) {
+      throw unreadable(error);
+    }
   }
 
   private pathOf(index: number): string {
@@ -62,7 +73,8 @@ export class ClusterDirectory {
     const { shards, stored } = this;
     const nodeCount = this.layout.length;
     if (this.storedCount === 0) return;
-    if (existsSync(this.file)) return this.adopt(this.read());
+    const saved = this.read();
+    if (saved !== null) return this.adopt(saved);
     while (stored.length < this.storedCount) {
       const reader = readerOf(stored.length);
       await reader.begin();
@@ -76,9 +88,16 @@ export class ClusterDirectory {
     this.layout = inferredLayout(stored, shards, nodeCount);
   }
 
-  private read(): LayoutFile {
+  /** Null if the file is missing. */
+  private read(): LayoutFile | null {
     try {
-      this.savedText = readFileSync(this.file, 'utf8');
+      const bytes = unlessMissing(() => readWholeFile(this.disk, this.file));
+      if (bytes === null) return null;
+      this.savedText = bytes.toString();
+    } catch (error) {
+      throw unreadable(error);
+    }
+    try {
       const saved = JSON.parse(this.savedText) as LayoutFile;
       if (isValid(saved)) return saved;
       throw new Error('it is not a valid layout');
@@ -110,10 +129,12 @@ export class ClusterDirectory {
     const sources = nodes.filter((_, i) => {
       const primary = layout[i]?.replicaOf ?? i;
       const { context, rdbSave } = (nodes[primary] as ClusterMember).engine;
-      const hasSaved = context.config.values.appendonly || existsSync(rdbSave.path);
+      const hasSaved = context.config.values.appendonly || this.exists(rdbSave.path);
       return primary === i || !hasSaved || stored[i]?.history !== stored[primary]?.history;
     });
     moveStrayKeys(nodes, sources, layout);
+    for (const { engine } of nodes.slice(0, 1))
+      removeStaleFilesIn(this.path, this.disk, engine.context.log);
     this.save(nodes);
     for (const node of nodes) node.onStateChange = () => this.saveSoon(nodes);
   }
@@ -134,7 +155,7 @@ export class ClusterDirectory {
     const text = `${JSON.stringify({ shards: this.shards, nodes: this.layout })}\n`;
     if (text === this.savedText) return;
     try {
-      replaceFile(this.file, text);
+      replaceFile(this.disk, this.file, text);
       this.savedText = text;
     } catch (error) {
       first?.warnings.urgent(
@@ -147,7 +168,7 @@ export class ClusterDirectory {
   removeUnused(): void {
     for (let i = this.storedCount; i < this.layout.length; i++) {
       try {
-        rmdirSync(this.pathOf(i));
+        this.disk.removeFolder(this.pathOf(i));
       } catch {
         // It is missing, or has files.
       }

@@ -1,9 +1,8 @@
 /** Checks the files of an AOF in order, and finds where a repair must cut them. */
-import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { AofManifest } from '../../../persistence/aof/manifest.js';
 import { AofRead } from '../../../persistence/aof/reader.js';
-import { readHead } from '../../../persistence/disk.js';
+import { type Disk, readHead } from '../../../persistence/disk.js';
 import { FileLock } from '../../../persistence/file-lock.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
@@ -33,18 +32,18 @@ export async function checkAof(
   path: string,
   repair: Repair | null,
 ): Promise<void> {
-  const lock = new FileLock();
+  const { disk } = checker.server.context;
+  const lock = new FileLock(disk);
   try {
-    const isManifest = path.endsWith('.manifest') || readHead(path, 5) === 'file ';
+    const isManifest = path.endsWith('.manifest') || `${readHead(disk, path, 5)}` === 'file ';
     print(`Start checking ${isManifest ? 'Multi Part' : 'Old-Style'} AOF`);
     if (repair !== null) lockFiles(lock, path);
-    const { disk } = checker.server.context;
     const rebuilt = isManifest && repair?.kind === 'fix' ? rebuildManifest(disk, path) : null;
     const files = isManifest
-      ? filesOf(rebuilt ?? readManifest(path), path)
+      ? filesOf(rebuilt ?? readManifest(disk, path), path)
       : [{ path, role: 'AOF' as const }];
     await new AofCheck(checker, files, repair).run();
-    if (rebuilt !== null) writeManifest(path, rebuilt);
+    if (rebuilt !== null) writeManifest(disk, path, rebuilt);
     if (isManifest) reportUnlisted(disk, path);
     if (isManifest) print('All AOF files and manifest are valid');
   } catch (error) {
@@ -75,10 +74,10 @@ function lockFiles(lock: FileLock, path: string): void {
 }
 
 /** Cutting one file alone would leave a gap before the writes in the next. */
-function requireLastFile(path: string): void {
+function requireLastFile(disk: Disk, path: string): void {
   const manifest = `${path.replace(SUFFIX, '')}.manifest`;
-  if (!existsSync(manifest)) return;
-  const earlier = filesOf(readManifest(manifest), manifest).slice(0, -1);
+  if (disk.stat(manifest) === null) return;
+  const earlier = filesOf(readManifest(disk, manifest), manifest).slice(0, -1);
   if (!earlier.some((file) => file.path === path)) return;
   throw new CheckFailure(
     `Failed to truncate AOF ${basename(path)} because it is not the last file. Repair ${manifest} instead.`,
@@ -87,6 +86,7 @@ function requireLastFile(path: string): void {
 
 class AofCheck {
   private readonly checker: Checker;
+  private readonly disk: Disk;
   private readonly files: readonly CheckedFile[];
   private readonly repair: Repair | null;
   private readonly untilSeconds: number;
@@ -94,6 +94,7 @@ class AofCheck {
 
   constructor(checker: Checker, files: readonly CheckedFile[], repair: Repair | null) {
     this.checker = checker;
+    this.disk = checker.server.context.disk;
     this.files = files;
     this.repair = repair;
     this.untilSeconds = repair?.kind === 'timestamp' ? repair.seconds : Number.POSITIVE_INFINITY;
@@ -132,7 +133,7 @@ class AofCheck {
 
   private load({ path, role }: CheckedFile): FileEnd {
     const { checker, replay } = this;
-    const isRdb = hasRdbPart(path);
+    const isRdb = hasRdbPart(this.disk, path);
     if (role === 'BASE AOF') print(`Start to check BASE AOF (${isRdb ? 'RDB' : 'RESP'} format).`);
     const offset = isRdb ? checker.load(path, replay.loadRdb(path)) : 0;
     if (isRdb) print('RDB preamble is OK, proceeding with AOF tail...');
@@ -163,7 +164,7 @@ class AofCheck {
     print(`[offset ${offset}] ${cause} in ${name}${isInTransaction ? ', within MULTI' : ''}`);
     print(
       `AOF analyzed: filename=${name}, size=${size}, ok_up_to=${validBytes}, ` +
-        `ok_up_to_line=${countLines(path, validBytes) + 1}, diff=${size - validBytes}`,
+        `ok_up_to_line=${countLines(this.disk, path, validBytes) + 1}, diff=${size - validBytes}`,
     );
     if (this.repair?.kind !== 'fix') {
       throw new CheckFailure(`AOF ${name} is not valid. Use the --fix option to try fixing it.`);
@@ -174,7 +175,7 @@ class AofCheck {
   /** Keeps `validBytes` of a file, and nothing of the later files. */
   private async cut(index: number, validBytes: number, what: string, asks: boolean): Promise<void> {
     const { path, role } = this.files[index] as CheckedFile;
-    if (role === 'AOF') requireLastFile(path);
+    if (role === 'AOF') requireLastFile(this.disk, path);
     const cuts = this.files
       .slice(index)
       .map((file, i) => ({
@@ -197,7 +198,7 @@ class AofCheck {
         'No file was changed. To repair the AOF, run the command again and answer y.',
       );
     }
-    for (const backup of cutFiles(this.checker.server.context.disk, cuts)) {
+    for (const backup of cutFiles(this.disk, cuts)) {
       print(`The dropped bytes are in ${backup}`);
     }
     print(`Successfully truncated ${what}`);

@@ -1,8 +1,10 @@
 /** Checks files by loading them into a server that has no ports and writes no files. */
-import { statSync } from 'node:fs';
+
 import { SystemClock } from '../../../datatypes/clock.js';
+import { existing } from '../../../persistence/disk.js';
 import { RdbFailure } from '../../../persistence/rdb-load.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
+import { SystemDisk } from '../../../persistence/system-disk.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { isRefusal } from '../../../protocol/refusals/refusal.js';
 import { type CommandEntry, CommandTable } from '../../command-table/table.js';
@@ -54,7 +56,7 @@ export function print(line: string): void {
 /** @throws {CheckFailure} When the file cannot be read. */
 export function sizeOf(path: string): number {
   try {
-    return statSync(path).size;
+    return existing(new SystemDisk(), path).size;
   } catch (error) {
     throw new CheckFailure(`Cannot open file ${path}: ${systemErrorText(error)}`, FIX_OR_RESTORE);
   }

@@ -69,9 +69,9 @@ function backUp(disk: Disk, cuts: readonly Cut[]): string[] {
 }
 
 /** The number of line feeds in the first `end` bytes of a file. */
-export function countLines(path: string, end: number): number {
+export function countLines(disk: Disk, path: string, end: number): number {
   let count = 0;
-  for (const chunk of chunksOf(path, 0, end)) {
+  for (const chunk of chunksOf(disk, path, 0, end)) {
     for (let i = 0; i < chunk.length; i++) if (chunk[i] === LINE_FEED) count++;
   }
   return count;

@@ -1,5 +1,4 @@
 /** Reads the manifest for `--check-aof`, and rebuilds one that is lost. */
-import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { AofDirectory } from '../../../persistence/aof/directory.js';
 import { AofManifest, isBlank, ManifestError } from '../../../persistence/aof/manifest.js';
@@ -7,13 +6,15 @@ import { type Disk, readWholeFile } from '../../../persistence/disk.js';
 import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { codeOf } from '../../../protocol/thrown.js';
 import { CheckFailure, print } from './checker.js';
 
 const LINE_FORMAT =
   'one line for each file, "file NAME seq NUMBER type b" for the base, then "... type i" for each incremental file';
 
-const textOf = (path: string) => readWholeFile(path).toString('latin1');
-const isLost = (path: string) => !existsSync(path) || isBlank(textOf(path));
+const textOf = (disk: Disk, path: string) => readWholeFile(disk, path).toString('latin1');
+const isLost = (disk: Disk, path: string) =>
+  disk.stat(path) === null || isBlank(textOf(disk, path));
 
 function directoryOf(disk: Disk, path: string): AofDirectory {
   const [folder, prefix] = [basename(dirname(path)), basename(path, '.manifest')];
@@ -25,19 +26,19 @@ function directoryOf(disk: Disk, path: string): AofDirectory {
 }
 
 /** @throws {CheckFailure} When it is invalid. */
-export function readManifest(path: string): AofManifest {
+export function readManifest(disk: Disk, path: string): AofManifest {
   try {
-    return AofManifest.parse(textOf(path));
+    return AofManifest.parse(textOf(disk, path));
   } catch (error) {
     const problem =
       error instanceof ManifestError
         ? `${fromByteString(error.entries.join('')).trim()}\n${path} is not valid.`
         : `Cannot check ${path}: ${systemErrorText(error)}`;
-    if (existsSync(path) && !(error instanceof ManifestError)) throw error;
+    if (codeOf(error) !== 'ENOENT' && !(error instanceof ManifestError)) throw error;
     const rebuild = 'the --fix option to rebuild it from the names of the files.';
     throw new CheckFailure(
       problem,
-      isLost(path) ? `Use ${rebuild}` : `Correct it, or move it away and use ${rebuild}`,
+      isLost(disk, path) ? `Use ${rebuild}` : `Correct it, or move it away and use ${rebuild}`,
     );
   }
 }
@@ -48,7 +49,7 @@ export function readManifest(path: string): AofManifest {
  * @throws {CheckFailure} When the names allow more than one order, or show that a file is missing.
  */
 export function rebuildManifest(disk: Disk, path: string): AofManifest | null {
-  if (!isLost(path)) return null;
+  if (!isLost(disk, path)) return null;
   const files = directoryOf(disk, path).namedFiles();
   const [bases, increments] = [
     files.filter(({ type }) => type === 'b'),
@@ -76,9 +77,9 @@ export function rebuildManifest(disk: Disk, path: string): AofManifest | null {
 }
 
 /** @throws {CheckFailure} */
-export function writeManifest(path: string, manifest: AofManifest): void {
+export function writeManifest(disk: Disk, path: string, manifest: AofManifest): void {
   try {
-    replaceFile(path, manifest.toString());
+    replaceFile(disk, path, manifest.toString());
   } catch (error) {
     throw new CheckFailure(
       `Cannot write ${path}: ${systemErrorText((error as Error).cause)}`,

@@ -3,6 +3,7 @@ import { openSync, writeFileSync } from 'node:fs';
 import { FileReplacement } from '../../../persistence/replace-file.js';
 import { isSpecialFile } from '../../../persistence/special-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
+import { SystemDisk } from '../../../persistence/system-disk.js';
 import { fromByteString } from '../../../protocol/bytes/bytes.js';
 import { BulkReader } from '../../../replication/bulk-reader.js';
 import {
@@ -68,7 +69,7 @@ function open(path: string): Destination {
     const descriptor = openSync(path, 'w');
     return { write: (bytes) => writeFileSync(descriptor, bytes), commit() {} };
   }
-  const file = new FileReplacement(path);
+  const file = new FileReplacement(new SystemDisk(), path);
   process.once('exit', () => file.discard());
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) {
     process.once(signal, () => {

@@ -1,6 +1,5 @@
 /** Reads the arguments of `valkey-ts exec`: the settings of the standalone server, then `--` and a command. */
 
-import { mkdirSync } from 'node:fs';
 import { Command } from 'commander';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { Config } from '../../config/config.js';
@@ -10,6 +9,7 @@ import {
   type LoadedConfiguration,
   loadConfiguration,
 } from '../../config/file.js';
+import { makeDirectory } from '../../config/given-settings.js';
 import { VERSION } from '../../context/version.js';
 import { optionChecker } from '../advice.js';
 import { splitArguments } from './split-arguments.js';
@@ -85,7 +85,7 @@ export function readArguments(args: readonly string[]): ExecArguments {
     reject('--sentinel. Give a server the key "sentinel" in valkey-ts.config.json');
   if (program.args.at(0) === '-' || program.args.at(-1) === '-')
     reject('settings on standard input');
-  if (dir && file) mkdirSync(dir, { recursive: true });
+  if (dir && file) makeDirectory(dir);
   const settings = [
     ...program.args,
     ...(dir === undefined || !file ? [] : ['--dir', dir]),

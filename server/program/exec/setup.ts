@@ -67,10 +67,9 @@ export async function setupOf(
     ]);
     const imported = await importModules(config, lines, provideModuleApi);
     const plan = {
-      ...planWith(given, [...defaultsFor(given), ['dir', dir]]),
+      ...planWith({ ...given, isTemporary: !keepsData }, [...defaultsFor(given), ['dir', dir]]),
       directives: args.directives,
       modules: [...imported, ...given.modules],
-      isTemporary: !keepsData,
       openLog,
     };
     const { clusterEnabled, port } = config.values;

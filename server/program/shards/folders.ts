@@ -1,22 +1,22 @@
 /** The nodes' folders: what is on disk is compared with what was asked for, before any node starts. */
-import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readNodesConf, writeNodesConf } from '../../../cluster/format/nodes-conf.js';
 import { type NewNode, newCluster, primaryIndex } from '../../../cluster/new-cluster.js';
 import { NodeFlag } from '../../../cluster/packet.js';
 import type { SavedNode, SavedState } from '../../../cluster/saved-state.js';
 import { SystemRandom } from '../../../datatypes/random.js';
-import { readFully } from '../../../persistence/disk.js';
+import { makeFolders, readHead, unlessMissing } from '../../../persistence/disk.js';
 import { FileLock } from '../../../persistence/file-lock.js';
 import { HEAD_BYTES, Opcode } from '../../../persistence/rdb/opcodes.js';
 import { RdbReader } from '../../../persistence/rdb/reader.js';
 import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
+import { SystemDisk } from '../../../persistence/system-disk.js';
 import { readTextFile } from '../../../persistence/text-file.js';
 import type { Config } from '../../config/config.js';
 import { directoryOfNode, unloadedData } from '../../startup/nodes.js';
 import type { ReportedOffset } from '../shard-node.js';
-import { type ShardOptions, ShardsRefused } from './options.js';
+import { exists, readDisk, type ShardOptions, ShardsRefused } from './options.js';
 import type { PlannedNode } from './plan.js';
 
 /** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
@@ -29,20 +29,13 @@ export interface DumpHead {
   readonly position: ReportedOffset | null;
 }
 
-/** Null when the folder has no RDB file that can be read. */
+/** Null when the folder has no RDB file. @throws {ShardsRefused} When it cannot be read. */
 export function dumpIn(folder: string, config: Config): DumpHead | null {
-  const bytes = Buffer.alloc(RDB_HEAD_BYTES);
+  const path = join(folder, config.path('dbfilename'));
+  const bytes = readDisk((disk) => unlessMissing(() => readHead(disk, path, RDB_HEAD_BYTES)));
+  if (bytes === null) return null;
   const reader = new RdbReader();
-  try {
-    const file = openSync(join(folder, config.path('dbfilename')), 'r');
-    try {
-      reader.point(bytes, HEAD_BYTES, readFully(file, bytes, 0, bytes.length, 0));
-    } finally {
-      closeSync(file);
-    }
-  } catch {
-    return null;
-  }
+  reader.point(bytes, HEAD_BYTES, bytes.length);
   const text = () => Buffer.from(reader.string() ?? []).toString('latin1');
   const fields = new Map<string, string>();
   let opcode = reader.byte();
@@ -59,7 +52,7 @@ export function dumpIn(folder: string, config: Config): DumpHead | null {
 export function hasAof(folder: string, config: Config): boolean {
   const name = config.path('appendfilename');
   const manifest = join(folder, config.path('appenddirname'), `${name}.manifest`);
-  return existsSync(manifest) || existsSync(join(folder, name));
+  return exists(manifest) || exists(join(folder, name));
 }
 
 /** @throws {ShardsRefused} When the file is missing or damaged. */
@@ -82,6 +75,21 @@ function dataIn(folder: string, config: Config): string | undefined {
   return hasAof(folder, config) ? join(folder, config.path('appenddirname')) : undefined;
 }
 
+/** Whether a first startup has ended before it had written the files of all nodes, so that none has run. */
+function isUnfinished(
+  nodes: readonly PlannedNode[],
+  missing: readonly PlannedNode[],
+  config: Config,
+): boolean {
+  const written = nodes.filter((node) => !missing.includes(node));
+  const states = written.map((node) => savedStateOf(node, config));
+  if (!states.every(({ hasNeverRun }) => hasNeverRun)) return false;
+  // Each attempt chooses new IDs.
+  const ids = new Set(states.map((state) => selfIn(state).id));
+  const lacksNodes = states.some((state) => state.nodes.some(({ id }) => !ids.has(id)));
+  return lacksNodes && nodes.every(({ folder }) => dataIn(folder, config) === undefined);
+}
+
 /**
  * Whether these nodes were started before: then they go on with the files that are there.
  *
@@ -96,10 +104,12 @@ export function haveRun(
 ): boolean {
   const dir = config.path('dir');
   let folders = 0;
-  while (existsSync(directoryOfNode(config, 'shard', folders))) folders++;
-  const missing = nodes.filter(({ nodesFile }) => !existsSync(nodesFile));
-  const isNew = missing.length === nodes.length;
-  if (!isNew && (folders > nodes.length || missing.some(({ folder }) => !existsSync(folder)))) {
+  while (exists(directoryOfNode(config, 'shard', folders))) folders++;
+  const missing = nodes.filter(({ nodesFile }) => !exists(nodesFile));
+  const isNew =
+    missing.length === nodes.length ||
+    (folders <= nodes.length && isUnfinished(nodes, missing, config));
+  if (!isNew && (folders > nodes.length || missing.some(({ folder }) => !exists(folder)))) {
     throw new ShardsRefused(
       `The folders ${join(dir, 'shard-*')} are those of another number of nodes: ${folders}, not ${nodes.length}. ` +
         'Start with the earlier --shards and --replicas. To add nodes, use --join and another dir.',
@@ -112,7 +122,7 @@ export function haveRun(
         'cluster-config-file, or remove all folders shard-* to begin with an empty cluster.',
     );
   }
-  if (isNew && /^shard-\d+$/.test(basename(dir)) && existsSync(join(dir, 'nodes.conf'))) {
+  if (isNew && /^shard-\d+$/.test(basename(dir)) && exists(join(dir, 'nodes.conf'))) {
     throw new ShardsRefused(
       `dir is ${dir}, the folder of one node, as an earlier CONFIG REWRITE may have left it. ` +
         `Set dir to ${dirname(dir)}, and port and maxmemory to those of the whole cluster.`,
@@ -172,9 +182,12 @@ export function updateAddresses(
   ip: string | null,
 ): boolean {
   for (const { nodesFile } of nodes) {
-    const lock = new FileLock();
-    const holder = lock.take(dirname(nodesFile), basename(nodesFile));
-    lock.release();
+    const holder = readDisk((disk) => {
+      const lock = new FileLock(disk);
+      const other = lock.take(dirname(nodesFile), basename(nodesFile));
+      lock.release();
+      return other;
+    });
     if (holder !== null)
       throw new ShardsRefused(`${holder} still uses ${nodesFile}: stop it first`);
   }
@@ -187,18 +200,20 @@ export function updateAddresses(
       return ports === undefined ? node : { ...node, ip: ip ?? node.ip, ports };
     });
     const updated = { ...state, nodes: moved };
-    if (writeNodesConf(updated) === writeNodesConf(state)) continue;
-    save(nodes[i] as PlannedNode, updated);
-    hasChanged = true;
+    const isMoved = writeNodesConf(updated) !== writeNodesConf(state);
+    // An interrupted first startup may not have synced its last file, which must be on disk before any node runs.
+    if (isMoved || state.hasNeverRun) save(nodes[i] as PlannedNode, updated);
+    hasChanged ||= isMoved;
   }
   return hasChanged;
 }
 
 function save({ logFile, nodesFile }: PlannedNode, state: SavedState): void {
+  const disk = new SystemDisk();
   try {
-    mkdirSync(dirname(nodesFile), { recursive: true });
-    if (logFile !== '') mkdirSync(dirname(logFile), { recursive: true });
-    replaceFile(nodesFile, writeNodesConf(state));
+    makeFolders(disk, dirname(nodesFile));
+    if (logFile !== '') makeFolders(disk, dirname(logFile));
+    replaceFile(disk, nodesFile, writeNodesConf(state));
   } catch (error) {
     const reason = systemErrorText((error as Error).cause ?? error);
     throw new ShardsRefused(`Cannot write ${nodesFile}: ${reason}`);

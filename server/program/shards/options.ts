@@ -1,8 +1,24 @@
 /** What `shards`, `replicas` and `join` ask for, on the command line or in the file. */
+
+import type { Disk } from '../../../persistence/disk.js';
+import { fileErrorText } from '../../../persistence/strerror.js';
+import { SystemDisk } from '../../../persistence/system-disk.js';
 import type { ShardLines } from '../../config/file.js';
 
 /** Why the cluster cannot be started. The message has the way out. */
 export class ShardsRefused extends Error {}
+
+/** Looks at stored files. @throws {ShardsRefused} When the system reports an error. */
+export function readDisk<T>(read: (disk: Disk) => T): T {
+  try {
+    return read(new SystemDisk());
+  } catch (error) {
+    throw new ShardsRefused(`Cannot read ${fileErrorText(error)}`);
+  }
+}
+
+/** @throws {ShardsRefused} When that cannot be found out. */
+export const exists = (path: string): boolean => readDisk((disk) => disk.stat(path) !== null);
 
 export interface JoinAddress {
   readonly host: string;

@@ -1,5 +1,4 @@
 /** Which nodes there are, and which settings each has for itself. */
-import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { devNull, networkInterfaces } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
@@ -14,7 +13,7 @@ import type { ConfigValues, ParameterName } from '../../config/parameters/table.
 import type { Resolver } from '../../context/resolver.js';
 import { resolveBindAddresses } from '../../network/bind-addresses.js';
 import { directoryOfNode, NODE_PORTS, settingsOfNode } from '../../startup/nodes.js';
-import { type ShardOptions, ShardsRefused } from './options.js';
+import { exists, type ShardOptions, ShardsRefused } from './options.js';
 
 /** One node: a process. */
 export interface PlannedNode {
@@ -139,7 +138,7 @@ function ownSettings(config: Config, { replicas, shards }: ShardOptions, index: 
   settings.set('daemonize', 'no').set('supervised', 'no').set('pidfile', '');
   for (const name of SHARED_FILES) {
     const path = config.path(name);
-    if (path !== '' && !existsSync(resolve(folder, path))) {
+    if (path !== '' && !exists(resolve(folder, path))) {
       settings.set(name, resolve(config.path('dir'), path));
     }
   }

@@ -27,7 +27,13 @@ import { addSyslog, makeLog } from '../program-log.js';
 import { Systemd } from '../systemd.js';
 import { haveRun, savedStateOf, selfIn, updateAddresses, writeFirstState } from './folders.js';
 import { NodeProcess } from './node-process.js';
-import { type JoinAddress, readShardOptions, type ShardOptions, ShardsRefused } from './options.js';
+import {
+  type JoinAddress,
+  readDisk,
+  readShardOptions,
+  type ShardOptions,
+  ShardsRefused,
+} from './options.js';
 import { announcedIp, boundIp, type PlannedNode, planNodes } from './plan.js';
 import { type JoinTarget, type NodeReport, Readiness } from './readiness.js';
 import { Supervisor } from './supervisor.js';
@@ -113,7 +119,7 @@ interface Start {
 async function supervise(start: Start): Promise<void> {
   const { clock, args, config, launch, output, plans } = start;
   const dir = config.path('dir');
-  const holder = new FileLock().take(dir, 'shard-*');
+  const holder = readDisk((disk) => new FileLock(disk).take(dir, 'shard-*'));
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
   const target = await prepareFolders(start);
   keepPidFile(config.values, output);

@@ -6,6 +6,7 @@
 import { removeQuietly } from '../../../persistence/disk.js';
 import { RDB_VERSION } from '../../../persistence/rdb/dump-payload.js';
 import { OLDER_RDB_VERSION, type RdbContents } from '../../../persistence/rdb-encoder.js';
+import { fileErrorText } from '../../../persistence/strerror.js';
 import { rdbVersionFor } from '../../../persistence/values/formats.js';
 import { EOF_MARK_BYTES } from '../../../replication/handshake.js';
 import type { RdbTarget, Replica, Replicas } from '../../../replication/replicas.js';
@@ -129,10 +130,10 @@ export class FullSyncSender {
   private async sendFile(path: string, transfer: RdbTransfer): Promise<void> {
     this.fileTransfers.add(transfer);
     try {
-      await sendFile(path, transfer);
+      await sendFile(this.context.disk, path, transfer);
       this.sent(transfer);
     } catch (error) {
-      this.context.unexpected('while the RDB file was sent to a replica', error);
+      this.context.log.warning(`Read error sending DB to replica: ${fileErrorText(error)}`);
       this.parts.clients.closeNow(transfer.client);
     } finally {
       this.fileTransfers.delete(transfer);

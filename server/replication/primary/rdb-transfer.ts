@@ -1,7 +1,6 @@
 /** Sends an RDB to replicas: straight from the snapshot (diskless), or from the file. */
-import { closeSync, fstatSync, openSync } from 'node:fs';
 import { blockThread, loopIterations } from '../../../datatypes/event-loop.js';
-import { readFully } from '../../../persistence/disk.js';
+import type { Disk } from '../../../persistence/disk.js';
 import type { SnapshotTarget } from '../../../persistence/durable-file.js';
 import type { Client } from '../../clients/state/client.js';
 import type { Transport } from '../../clients/state/transport.js';
@@ -116,21 +115,21 @@ export class DisklessTarget implements SnapshotTarget {
  *
  * @throws {Error} The error of the file system.
  */
-export async function sendFile(path: string, transfer: RdbTransfer): Promise<void> {
-  const file = openSync(path, 'r');
+export async function sendFile(disk: Disk, path: string, transfer: RdbTransfer): Promise<void> {
+  const file = disk.open(path, 'r');
   try {
-    const { size } = fstatSync(file);
+    const { size } = file;
     transfer.send(Buffer.from(`$${size}\r\n`));
     for (let at = 0; at < size && transfer.isOpen; at += FILE_PIECE_BYTES) {
       if (at > 0) await loopIterations(1);
       const piece = Buffer.allocUnsafe(Math.min(FILE_PIECE_BYTES, size - at));
-      if (readFully(file, piece, 0, piece.length, at) < piece.length) {
+      if (file.read(piece, 0, piece.length, at) < piece.length) {
         throw new Error(`The RDB file ends before byte ${size}`);
       }
       transfer.send(piece);
       await transfer.sent();
     }
   } finally {
-    closeSync(file);
+    file.close();
   }
 }

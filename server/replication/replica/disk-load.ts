@@ -2,13 +2,18 @@
  * Writes the primary's RDB to a temporary file, loads it, and renames it to `dbfilename`. Valkey renames it first, and so
  * loses its old file to one that it cannot load.
  */
-import { openSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { type DiskFile, removeQuietly, writeWhole } from '../../../persistence/disk.js';
+import {
+  closeQuietly,
+  type DiskFile,
+  newTemporaryName,
+  removeQuietly,
+  writeWhole,
+} from '../../../persistence/disk.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { BulkReader } from '../../../replication/bulk-reader.js';
 import type { BulkHeader } from '../../../replication/handshake.js';
-import { filePath, newTemporaryName } from '../../config/file-path.js';
+import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
 import { transitFile } from '../../persistence/scratch-file.js';
@@ -65,14 +70,14 @@ export class DiskLoad implements RdbReceiver {
   async finish(): Promise<void> {
     const { context, loading, path } = this;
     context.dataset.beginReplace();
-    const descriptor = this.attempt(`Failed trying to open the temp DB ${IN_SYNC}`, () =>
-      openSync(path, 'r'),
+    const file = this.attempt(`Failed trying to open the temp DB ${IN_SYNC}`, () =>
+      context.disk.open(path, 'r'),
     );
     context.log.notice('PRIMARY <-> REPLICA sync: Loading DB in memory');
     this.hasReplaced = true;
     try {
       const rules = { empties: true, replaces: false, dropsExpired: false };
-      await loading.load(rules, false, descriptor);
+      await loading.load(rules, false, file);
     } catch (error) {
       // If the version of the file is not supported, the old data is still there.
       this.hasReplaced = loading.hasEmptied;
@@ -88,7 +93,7 @@ export class DiskLoad implements RdbReceiver {
       log.notice(
         'Removing the RDB file obtained from the primary. This replica has persistence disabled',
       );
-      removeQuietly(disk, path);
+      disk.discard(path);
       if (finalPath !== null) removeQuietly(disk, finalPath);
       return null;
     }
@@ -101,15 +106,15 @@ export class DiskLoad implements RdbReceiver {
       log.warning(
         `Failed trying to rename the temp DB into ${name} ${IN_SYNC}: ${systemErrorText(error)}`,
       );
-      removeQuietly(disk, path);
+      disk.discard(path);
       return null;
     }
   }
 
   discard(): boolean {
     const { context, loading } = this;
-    this.file.close();
-    removeQuietly(context.disk, this.path);
+    closeQuietly(this.file);
+    context.disk.discard(this.path);
     if (!this.hasReplaced) return false;
     context.log.notice('PRIMARY <-> REPLICA sync: Discarding the half-loaded data');
     loading.empty();

@@ -5,11 +5,12 @@
  * a full sync, and goes on after a write that failed. This server stays up and asks for a full resync, and until that
  * succeeds it tells Sentinels, its cluster and load balancers that it is unfit. Only an operator can promote it.
  */
-import { existsSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { removeQuietly, withFile, writeWhole } from '../../../persistence/disk.js';
-import { systemErrorText } from '../../../persistence/strerror.js';
+import { fileErrorText, systemErrorText } from '../../../persistence/strerror.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
+import { StartRefused } from '../../context/failures.js';
 import { usesScratchFiles } from '../../persistence/scratch-file.js';
 
 const WRITE_FAILED = 'it could not apply a write of the primary';
@@ -73,13 +74,21 @@ export class MissingData {
     if (this.storedFlaw === null) this.mark('other-shard');
   }
 
+  /** Called before the server loads its files. @throws {StartRefused} @internal */
+  readMarker(): void {
+    const path = this.markerPath;
+    try {
+      const stats = path === null ? null : this.context.disk.stat(path);
+      if (stats === null) return;
+      this.marker = path;
+      this.storedFlaw = stats.size > 0 ? 'other-shard' : 'missing-write';
+    } catch (cause) {
+      throw new StartRefused(`Can't read ${fileErrorText(cause)}`, { cause });
+    }
+  }
+
   /** Called when the server has loaded its files in its role. Returns whether they lack a write. */
   recall(): boolean {
-    const path = this.markerPath;
-    if (path !== null && existsSync(path)) {
-      this.marker = path;
-      this.storedFlaw = statSync(path).size > 0 ? 'other-shard' : 'missing-write';
-    }
     if (!this.context.isReplica) this.clear();
     if (this.storedFlaw === 'other-shard') this.isNewInShard = true;
     if (this.storedFlaw !== 'missing-write') return false;
@@ -104,9 +113,14 @@ export class MissingData {
 
   /** A full sync has succeeded. @param hasReplacedRdb - Whether its file is now `dbfilename`. @internal */
   replaced(hasReplacedRdb: boolean): void {
-    const { values } = this.context.config;
+    const { config, disk, log } = this.context;
     this.clearMemory();
-    if (hasReplacedRdb || !existsSync(filePath(values, values.dbfilename))) this.stored('rdb');
+    if (hasReplacedRdb) return this.stored('rdb');
+    try {
+      if (disk.stat(filePath(config.values, config.values.dbfilename)) === null) this.stored('rdb');
+    } catch (error) {
+      log.warning(`Can't read ${fileErrorText(error)}`);
+    }
   }
 
   /** See `Lifecycle.datasetStored`. @internal */
@@ -135,7 +149,11 @@ export class MissingData {
     this.marker ??= this.markerPath;
     if (this.marker === null) return;
     try {
-      withFile(disk, this.marker, 'w', (file) => writeWhole(file, Buffer.from(MARKS[flaw])));
+      withFile(disk, this.marker, 'w', (file) => {
+        writeWhole(file, Buffer.from(MARKS[flaw]));
+        file.sync();
+      });
+      disk.syncFolder(dirname(this.marker));
     } catch (error) {
       log.warning(`Cannot create ${this.marker}: ${systemErrorText(error)}`);
     }

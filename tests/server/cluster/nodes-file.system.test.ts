@@ -1,6 +1,7 @@
 /** How nodes.conf is loaded and saved. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { readNodesConf } from '../../../cluster/format/nodes-conf.js';
 import type { SavedState } from '../../../cluster/saved-state.js';
@@ -11,6 +12,7 @@ import { readFixture } from '../../helpers/cluster-fixtures.js';
 import { startContext } from '../../helpers/context.js';
 import { TestDisk } from '../../helpers/disk.js';
 import { temporaryFolder } from '../../helpers/program.js';
+import { until } from '../../helpers/until.js';
 
 interface Started {
   readonly file: NodesFile;
@@ -100,6 +102,52 @@ t.test('A save that fails ends the server, or is logged if the settings say so',
     failure,
   ]);
   t.strictSame(readdirSync(join(lenient.path, '..')), []);
+});
+
+/** Makes each open fail. Returns a function that lets a second pass, and waits for the save that this starts. */
+function failOpening({ context, disk }: Started, code: string) {
+  disk.before = (method) => {
+    if (method === 'open') throw Object.assign(new Error(), { code });
+  };
+  return async () => {
+    await context.clock.advance(1000);
+    context.cron.tick();
+    await turn();
+  };
+}
+
+t.test('A save that has failed is repeated', async (t) => {
+  const started = start(t, { 'cluster-config-save-behavior': 'best-effort' });
+  const { disk, file, logged, state } = started;
+  const passSecond = failOpening(started, 'EIO');
+  file.save('synced');
+  await whenSafe(file);
+  await passSecond();
+  t.equal(logged.length, 2, 'without a line for each attempt');
+  disk.before = () => {};
+  await passSecond();
+  await until(() => file.load() !== null);
+  t.matchStrict(file.load(), state.current);
+});
+
+t.test('Without a free descriptor, messages wait for up to the node timeout', async (t) => {
+  for (const isFreed of [true, false]) {
+    const started = start(t, { 'cluster-node-timeout': '3000' });
+    const { context, disk, file } = started;
+    const passSecond = failOpening(started, 'EMFILE');
+    const events: string[] = [];
+    context.shutdown.end = () => void events.push('exit');
+    file.save('synced');
+    file.whenSafe(() => events.push(`sent, ${file.load() === null ? 'unsaved' : 'saved'}`));
+    await turn();
+    await passSecond();
+    await passSecond();
+    t.strictSame(events, []);
+    if (isFreed) disk.before = () => {};
+    await passSecond();
+    await until(() => events.length > 0);
+    t.strictSame(events, [isFreed ? 'sent, saved' : 'exit']);
+  }
 });
 
 t.test('With a damaged file the server does not start', async (t) => {

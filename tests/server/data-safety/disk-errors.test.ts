@@ -192,7 +192,8 @@ t.test('SHUTDOWN needs FORCE while the first AOF is being written', async (t) =>
 
 slowTest('failing AOF rewrites are retried with a delay that doubles', async (t) => {
   const scene = new Scene(t);
-  const machine = await scene.server({ ...AOF, hz: '1', 'auto-aof-rewrite-min-size': '1' });
+  const settings = { appendfsync: 'always', hz: '1', 'auto-aof-rewrite-min-size': '1' };
+  const machine = await scene.server({ ...AOF, ...settings });
   await ask(machine, `set padding ${'x'.repeat(1000)}`);
   machine.disk.fail(0, Infinity);
   const failures = async () =>

@@ -10,6 +10,7 @@ import { TestConnection } from '../../../server/in-process/test-connection.js';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
 import { Server } from '../../../server/server.js';
 import { TestDisk } from '../../helpers/disk.js';
+import { WatchedFileSystem, writeImage } from '../../helpers/file-system.js';
 import { runSize } from '../../helpers/long-run.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
@@ -90,7 +91,7 @@ for (const job of JOBS) {
         t.equal(disk.openFiles, openFiles, `open files after disk operation ${failed} failed`);
         // Temporary files are removed in the background.
         await until(() => !hasTemporaryFiles(dir));
-        server.engine.aof.writer.syncError = null;
+        await until(() => server.engine.aof.diskError === null && !isBusy(server));
       }
       t.ok(failed > 5, `${failed} disk operations`);
       await server.close();
@@ -160,19 +161,19 @@ for (const appendfsync of ['always', 'everysec']) {
     async (t) => {
       const random = seeded(t);
       for (let round = 0; round < ROUNDS; round++) {
-        const disk = new TestDisk();
-        const dir = temporaryFolder(t);
+        const files = new WatchedFileSystem();
+        const dir = files.root;
         const cuts: Cut[] = [];
         let [count, promised] = [0, 0];
         const cut = () => {
           const left = temporaryFolder(t);
-          disk.cutPower(dir, left, random);
+          writeImage(files.image(random), left);
           cuts.push({ dir: left, least: promised, most: count + 1 });
         };
-        const server = await startOn(t, disk, dir, { appendonly: 'yes', appendfsync });
+        const server = await startOn(t, new TestDisk(), dir, { appendonly: 'yes', appendfsync });
         const { aof: appendOnly } = server.engine;
-        disk.before = () => {
-          if (random.int(6) === 0) cut();
+        files.before = () => {
+          if (random.int(12) === 0) cut();
         };
         for (let step = 0; step < 12; step++) {
           await server.call(...oneOf(random, CHANGES)).catch(() => {});
@@ -192,6 +193,7 @@ for (const appendfsync of ['always', 'everysec']) {
         await server.close();
         promised = count;
         cut();
+        files.close();
         for (const one of cuts) {
           const loaded = await loadedFrom(one);
           const fits = typeof loaded === 'number' && loaded >= one.least && loaded <= one.most;
