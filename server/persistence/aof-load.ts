@@ -14,6 +14,7 @@ import { withFile } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import type { Aof } from './aof.js';
+import { repairCommand } from './aof-files.js';
 import {
   AofReplay,
   type AofReplayParts,
@@ -23,14 +24,6 @@ import {
   type SlicedWork,
 } from './aof-replay.js';
 import { LoadFailure } from './loading.js';
-
-/** The command line that repairs an AOF. */
-export function repairCommand(directory: AofDirectory): string {
-  const path = directory.pathOf(directory.manifestName);
-  const quoted = process.platform === 'win32' ? `"${path}"` : `'${path.replaceAll("'", "'\\''")}'`;
-  const argument = /^[\w./-]+$/.test(path) ? path : quoted;
-  return `valkey-ts --check-aof --fix ${argument}`;
-}
 
 export class AofLoader {
   /** The replication ID and offset of the loaded data; null unless the last file ends with a `#REPL` annotation. */
@@ -63,10 +56,10 @@ export class AofLoader {
       this.migrateOldFile();
     } catch (error) {
       if (error instanceof LoadFailure) throw error;
-      this.owner.logFailure(error);
+      this.owner.files.logFailure(error);
       throw new LoadFailure();
     }
-    const { directory, manifest } = this.owner;
+    const { directory, manifest } = this.owner.files;
     if (manifest.isEmpty) return false;
     this.measure(directory, manifest);
     effects.muted = true;
@@ -127,7 +120,7 @@ export class AofLoader {
 
   /** A start without the data would serve an empty dataset, and send that to the replicas. @throws {LoadFailure} */
   private requireManifest(): void {
-    const { directory } = this.owner;
+    const { directory } = this.owner.files;
     if (!directory.hasLostManifest) return;
     this.context.log.warning(
       `The AOF manifest is missing, but ${directory.path} has data in ${directory.unlisted().join(', ')}. ` +
@@ -139,16 +132,16 @@ export class AofLoader {
   /** Makes an append-only file from before Redis 7, which had no manifest, the base. */
   private migrateOldFile(): void {
     const { owner, context } = this;
-    const { directory } = owner;
+    const { directory } = owner.files;
     const { oldFile, names } = directory;
     if (oldFile === null || !this.predatesManifests(directory)) return;
-    const manifest = owner.manifest.copy();
+    const manifest = owner.files.manifest.copy();
     manifest.adoptBase(names.prefix);
-    owner.makeFolder(directory);
+    owner.files.makeFolder();
     directory.writeManifest(manifest);
     directory.moveIn(oldFile, names.prefix);
     directory.sync();
-    owner.manifest = manifest;
+    owner.files.manifest = manifest;
     context.log.notice(
       `Successfully migrated an old-style AOF file (${names.prefix}) into the AOF directory (${names.folder}).`,
     );
@@ -156,7 +149,7 @@ export class AofLoader {
 
   /** Whether there is no manifest yet, or the server ended between writing it and moving the old file. */
   private predatesManifests(directory: AofDirectory): boolean {
-    const { manifest } = this.owner;
+    const { manifest } = this.owner.files;
     const { prefix } = directory.names;
     if (directory.has(prefix)) return false;
     if (manifest.isEmpty) return !directory.has(directory.manifestName);
@@ -227,7 +220,7 @@ export class AofLoader {
 
   private needsRepair(problem: string): LoadFailure {
     this.context.log.warning(
-      `${problem} To move the damaged part and all later writes to a backup file, run: ${repairCommand(this.owner.directory)}`,
+      `${problem} To move the damaged part and all later writes to a backup file, run: ${repairCommand(this.owner.files.directory)}`,
     );
     return new LoadFailure(false);
   }
@@ -237,7 +230,7 @@ export class AofLoader {
     const { disk, log } = this.context;
     try {
       log.warning(
-        `The dropped bytes are in ${backUpEnd(disk, this.owner.directory.pathOf(name), keptBytes)}`,
+        `The dropped bytes are in ${backUpEnd(disk, this.owner.files.directory.pathOf(name), keptBytes)}`,
       );
     } catch (error) {
       log.warning(`The dropped bytes cannot be kept in a backup file: ${systemErrorText(error)}`);
@@ -248,7 +241,7 @@ export class AofLoader {
   private cut(name: string, bytes: number): void {
     const { disk, log } = this.context;
     try {
-      withFile(disk, this.owner.directory.pathOf(name), 'r+', (file) => file.truncate(bytes));
+      withFile(disk, this.owner.files.directory.pathOf(name), 'r+', (file) => file.truncate(bytes));
       this.sizes.set(name, bytes);
     } catch (error) {
       log.warning(`Error truncating the AOF file ${name}: ${systemErrorText(error)}`);

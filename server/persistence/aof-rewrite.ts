@@ -21,6 +21,7 @@ import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { Aof } from './aof.js';
+import { failureText } from './aof-files.js';
 import { AofRewriteDelay } from './aof-rewrite-delay.js';
 import type { RdbSave } from './rdb-save.js';
 
@@ -96,7 +97,7 @@ export class AofRewrite implements SnapshotJob {
     context.dataset.admit(this);
     this.isScheduled = false;
     try {
-      owner.makeFolder();
+      owner.files.makeFolder();
       if (!this.flushBuffer()) throw new Error(UNWRITTEN);
       if (owner.state === 'waiting') this.openTemporary();
     } catch (error) {
@@ -111,7 +112,7 @@ export class AofRewrite implements SnapshotJob {
   }
 
   private failedToStart(error: unknown): void {
-    this.context.log.warning(this.owner.failureText(error));
+    this.context.log.warning(failureText(error));
     this.countFailure();
   }
 
@@ -126,16 +127,16 @@ export class AofRewrite implements SnapshotJob {
 
   /** Opens a temporary file for further changes. It is deleted if the rewrite fails. */
   private openTemporary(): void {
-    const { directory } = this.owner;
+    const { directory } = this.owner.files;
     const name = directory.temporaryIncrementName;
-    this.owner.openIncrement(directory, name, 'w');
+    this.owner.openIncrement(name, 'w');
     this.context.log.notice(`Creating AOF incr file ${name} on background rewrite`);
   }
 
   /** Creates the next incremental file, syncs it, its manifest and the current file, then starts the snapshot. */
   private async prepare(format: BaseFormat): Promise<void> {
     const { owner, context } = this;
-    const draft = owner.newDraft();
+    const draft = owner.files.newDraft();
     this.preparing = draft;
     try {
       const { file } = this.nextIncrement();
@@ -159,7 +160,7 @@ export class AofRewrite implements SnapshotJob {
 
   /** Returns the next incremental file, and a manifest that includes it. */
   private nextIncrement(): { file: AofFile; manifest: AofManifest } {
-    const { manifest, directory } = this.owner;
+    const { manifest, directory } = this.owner.files;
     const next = manifest.copy();
     return { file: next.addIncrement(directory.names.prefix), manifest: next };
   }
@@ -182,7 +183,7 @@ export class AofRewrite implements SnapshotJob {
       draft.discard();
       return this.failedToStart(error);
     }
-    owner.manifest = manifest;
+    owner.files.manifest = manifest;
     const increment = draft.takeIncrement((error) => owner.writer.syncFailed(error));
     owner.writer.open(increment, 0);
     context.log.notice(`Creating AOF incr file ${file.name} on background rewrite`);
@@ -203,7 +204,7 @@ export class AofRewrite implements SnapshotJob {
         this.fail(null);
       },
     });
-    const draft = this.owner.newDraft();
+    const draft = this.owner.files.newDraft();
     const onInstalled = this.owner.beginBase();
     this.running = { run, file, format, temporaryName, draft, onInstalled };
     context.log.notice(`Background append only file rewriting started by pid ${process.pid}`);
@@ -226,7 +227,7 @@ export class AofRewrite implements SnapshotJob {
     const { preparing, running, context } = this;
     if (preparing === null && running === null) return;
     context.log.notice(`Killing running AOF rewrite child: ${process.pid}`);
-    this.owner.needsCleanup = true;
+    this.owner.files.needsCleanup = true;
     preparing?.discard();
     this.preparing = null;
     if (running === null) return;
@@ -263,9 +264,9 @@ export class AofRewrite implements SnapshotJob {
     if (draft.isDiscarded || !owner.flush()) return;
     try {
       const { base, files, lastIncrement } = this.manifestWithBase(running);
-      draft.announce(files.filter(({ name }) => !owner.manifest.lists(name)));
+      draft.announce(files.filter(({ name }) => !owner.files.manifest.lists(name)));
       // After a power cut, files without any manifest would pass for an AOF that has lost it.
-      if (owner.manifest.isEmpty) await draft.directory.syncAsync();
+      if (owner.files.manifest.isEmpty) await draft.directory.syncAsync();
       if (draft.isDiscarded) return;
       draft.directory.moveIn(this.fileOptions(temporaryName).temporaryPath, base?.name ?? '');
       if (owner.state === 'waiting') {
@@ -281,7 +282,8 @@ export class AofRewrite implements SnapshotJob {
 
   /** Returns a manifest with the new base, and only the incremental file that was opened with it. */
   private manifestWithBase({ format }: Running): AofManifest {
-    const { state, directory, manifest } = this.owner;
+    const { state } = this.owner;
+    const { directory, manifest } = this.owner.files;
     const { prefix } = directory.names;
     const next = manifest.copy();
     next.addBase(prefix, format);
@@ -298,7 +300,7 @@ export class AofRewrite implements SnapshotJob {
     try {
       const manifest = this.manifestWithBase(running);
       draft.adopt();
-      owner.manifest = manifest;
+      owner.files.manifest = manifest;
       this.logNames(running);
       await draft.directory.syncAsync();
     } catch (error) {
@@ -312,7 +314,8 @@ export class AofRewrite implements SnapshotJob {
   }
 
   private logNames({ temporaryName }: Running): void {
-    const { state, manifest, directory } = this.owner;
+    const { state } = this.owner;
+    const { directory, manifest } = this.owner.files;
     const { log } = this.context;
     log.notice('Background AOF rewrite terminated with success');
     log.notice(
@@ -329,27 +332,26 @@ export class AofRewrite implements SnapshotJob {
     this.lastSucceeded = true;
     this.delay.succeeded();
     if (owner.state !== 'off') owner.baseInstalled(file.size);
-    if (!owner.unmark()) owner.needsCleanup = true;
   }
 
   private async removeHistory(running: Running): Promise<void> {
     const { owner, context } = this;
     const { draft } = running;
     try {
-      if (owner.hasHistory) {
-        const manifest = owner.deleteHistory(draft.directory);
+      if (owner.files.hasHistory) {
+        const manifest = owner.files.deleteHistory(draft.directory);
         await draft.stage(() => manifest);
         if (draft.isDiscarded) return;
         draft.adopt();
-        owner.manifest = manifest;
+        owner.files.manifest = manifest;
       }
     } catch (error) {
       if (draft.isDiscarded) return;
       draft.discard();
-      owner.logFailure(error);
-      owner.needsCleanup = true;
+      owner.files.logFailure(error);
+      owner.files.needsCleanup = true;
     }
-    owner.needsCleanup ||= owner.hasHistory;
+    owner.files.needsCleanup ||= owner.files.hasHistory;
     this.ended();
     context.log.notice('Background AOF rewrite finished successfully');
     context.background.run(() => running.onInstalled());
@@ -358,7 +360,7 @@ export class AofRewrite implements SnapshotJob {
   private failOn(running: Running, error: unknown): void {
     if (running.draft.isDiscarded) return;
     if (error instanceof FileFailure) return this.fail(error.cause);
-    this.context.log.warning(this.owner.failureText(error));
+    this.context.log.warning(failureText(error));
     this.fail(null);
   }
 
@@ -380,7 +382,7 @@ export class AofRewrite implements SnapshotJob {
   private countFailure(): void {
     this.lastSucceeded = false;
     this.failedAtMs = this.context.clock.elapsedMs();
-    this.owner.needsCleanup = true;
+    this.owner.files.needsCleanup = true;
     this.delay.failuresInARow++;
     if (this.owner.state === 'waiting') this.isScheduled = true;
   }
@@ -396,7 +398,7 @@ export class AofRewrite implements SnapshotJob {
   /** Deletes the file of `openTemporary`, which is useless without the base. */
   private removeTemporaryIncrement(logs: boolean): void {
     const { owner, context } = this;
-    const { directory } = owner;
+    const { directory } = owner.files;
     if (owner.state === 'on') return;
     if (owner.state === 'waiting') {
       owner.writer.close();

@@ -9,28 +9,23 @@
  * same way, and writes are rejected until then. A marker makes the next startup do that, if this server ends first.
  */
 
-import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
-import { AofDraft } from '../../persistence/aof/draft.js';
-import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
+import type { StepError } from '../../persistence/aof/directory.js';
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
-import { FileFailure } from '../../persistence/durable-file.js';
-import { FileLock } from '../../persistence/file-lock.js';
-import { fileErrorText, pathOf, systemErrorText } from '../../persistence/strerror.js';
+import { systemErrorText } from '../../persistence/strerror.js';
 import { isError } from '../../protocol/thrown.js';
 import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
-import { AofLoader, repairCommand } from './aof-load.js';
+import { AofFiles, failureText } from './aof-files.js';
+import { AofLoader } from './aof-load.js';
 import type { AofReplayParts, SlicedWork } from './aof-replay.js';
 import { AofRewrite, type AofRewriteParts, type BaseFormat } from './aof-rewrite.js';
-import { LoadFailure } from './loading.js';
 
 /** `waiting` means turned on, but the first rewrite is not complete. */
 export type AppendOnlyState = 'off' | 'waiting' | 'on';
 
 const REFUSED = 'Unable to turn on AOF. Check server logs.';
-const CLEANUP_PERIOD_MS = 1000;
 
 export interface AofParts extends AofReplayParts, AofRewriteParts {
   readonly replication: { readonly offset: number };
@@ -39,28 +34,20 @@ export interface AofParts extends AofReplayParts, AofRewriteParts {
 
 export class Aof {
   state: AppendOnlyState = 'off';
-  manifest = new AofManifest();
   /** Total size of the current files. */
   totalBytes = 0;
   /** `totalBytes` after the last rewrite, or at the start. */
   baseBytes = 0;
-  /** The error of the fsync because of which the files are being replaced; otherwise null. */
+  /** The error of the fsync because of which the files are being replaced; otherwise null. @internal */
   recoversFrom: string | null = null;
-  /** Whether files may be left that could not be deleted. */
-  needsCleanup = false;
+  /** @internal */
+  readonly files: AofFiles;
   readonly writer: AofWriter;
   readonly rewrite: AofRewrite;
 
   private readonly context: ServerContext;
   private readonly parts: AofParts;
-  private readonly lock: FileLock;
-  private drafts = 0;
-  private isManifestRead = true;
-  /** Whether this server has written the marker of a failed fsync. */
-  private isMarked = false;
   private isStarted = false;
-  /** The locked directory, whose unlisted files have been set aside. */
-  private checkedPath = '';
   /** The part of `writer.appendedBytes` that is included in `totalBytes`. */
   private countedBytes = 0;
   /** Number of changes that could not be propagated, and how many of them a later base contains. */
@@ -74,7 +61,7 @@ export class Aof {
     this.parts = parts;
     const { clock, config, log, latency } = context;
     const { rdbSave, replies } = parts;
-    this.lock = new FileLock(context.disk);
+    this.files = new AofFiles(context);
     this.writer = new AofWriter({
       settings: config.values,
       now: () => clock.now(),
@@ -87,12 +74,11 @@ export class Aof {
       offset: () => parts.replication.offset,
       scheduleFlush: () => replies.flushSoon(),
       synced: () => context.lifecycle.aofSynced(),
-      syncFailed: () => this.markUnsynced(),
+      syncFailed: () => this.files.markUnsynced(),
     });
     this.rewrite = new AofRewrite(context, this, parts);
     config.onChange('appendonly', () => this.settingChanged());
     context.cron.every('append-only file', () => this.tick());
-    context.cron.every('AOF cleanup', () => this.retryCleanup(), CLEANUP_PERIOD_MS);
   }
 
   /** Memory of the buffer, in bytes. */
@@ -102,17 +88,6 @@ export class Aof {
 
   get baseFormat(): BaseFormat {
     return this.context.config.values.aofUseRdbPreamble ? 'rdb' : 'aof';
-  }
-
-  /** The folder and file names according to the current settings. */
-  get directory(): AofDirectory {
-    const { config, disk, log } = this.context;
-    const names = {
-      directory: config.path('dir'),
-      folder: config.text('appenddirname'),
-      prefix: config.text('appendfilename'),
-    };
-    return new AofDirectory(disk, names, (message) => log.warning(message));
   }
 
   /** The replication offset up to which all changes are in the files on disk; -1 while these are not complete. */
@@ -180,19 +155,9 @@ export class Aof {
 
   /** The first step of `loadAtStart`, for a server that is going to replace the files. @internal */
   findFiles(): void {
-    const { config, log } = this.context;
-    if (config.values.appendonly) {
-      this.lockAtStart();
-      return this.readManifest();
-    }
-    try {
-      this.manifest = this.directory.readManifest();
-    } catch (error) {
-      if (error instanceof ManifestError) throw this.manifestFailure(error);
-      // The data is not in these files.
-      log.warning(`${this.failureText(error)}. That matters only if appendonly is turned on.`);
-      this.isManifestRead = false;
-    }
+    const { appendonly } = this.context.config.values;
+    if (appendonly) this.lockAtStart();
+    this.files.readManifest(appendonly);
   }
 
   /** No AOF was loaded at the start: warns if the files on disk do not match `appendonly`. */
@@ -203,9 +168,9 @@ export class Aof {
       log.warning(
         `appendonly is on, but there is no AOF yet: it is created from the data of ${dbfilename}.`,
       );
-    } else if (!appendonly && !hasRdb && !this.manifest.isEmpty) {
+    } else if (!appendonly && !hasRdb && !this.files.manifest.isEmpty) {
       log.warning(
-        `appendonly is off and there is no ${dbfilename}: the server starts empty, although ${this.directory.path} holds an AOF.`,
+        `appendonly is off and there is no ${dbfilename}: the server starts empty, although ${this.files.directory.path} holds an AOF.`,
       );
     }
   }
@@ -213,24 +178,16 @@ export class Aof {
   /** Locks the files before loading, which may already change them by cutting off an incomplete end. */
   private lockAtStart(): void {
     try {
-      this.lockFiles(this.directory);
+      this.files.lock();
     } catch (error) {
       throw this.startRefused(error);
     }
   }
 
   private startRefused(error: unknown): StartRefused {
-    return new StartRefused(this.failureText(error), {
+    return new StartRefused(failureText(error), {
       cause: (isError(error) && error.cause) || error,
     });
-  }
-
-  /** @throws {StepError} When another server uses the files. */
-  private lockFiles({ names, path }: AofDirectory): void {
-    const holder = this.lock.take(names.directory, `${names.folder}/${names.prefix}`);
-    if (holder === null) return;
-    const cause = Object.assign(new Error(`${holder} uses them`), { code: 'ERR_VALKEY_LOCKED' });
-    throw new StepError(`Can't use the append-only files in ${path}`, { cause });
   }
 
   /**
@@ -245,11 +202,11 @@ export class Aof {
     this.state = 'off';
     effects.removeSink(this.writer);
     this.parts.loading.empty();
-    this.readManifest();
+    this.files.readManifest();
     yield* new AofLoader(this.context, this, this.parts).load();
     effects.dirty = 0;
     if (state !== 'off') this.enter(state);
-    this.removeHistory();
+    if (this.files.hasHistory && !this.rewrite.inProgress) this.files.cleanUp();
   }
 
   /**
@@ -261,8 +218,8 @@ export class Aof {
     this.isStarted = true;
     if (!this.context.config.values.appendonly) return;
     try {
-      this.makeFolder();
-      if (this.manifest.isEmpty) this.createAtStart();
+      this.files.makeFolder();
+      if (this.files.manifest.isEmpty) this.createAtStart();
       else if (this.syncAtStart()) this.continueAtStart();
       else this.replaceAtStart();
     } catch (error) {
@@ -274,13 +231,14 @@ export class Aof {
     const { keyspace, log } = this.context;
     this.writeFiles();
     if (keyspace.size === 0) this.baseBytes = this.totalBytes = 0;
-    log.notice(`Creating AOF base file ${this.manifest.base?.name} on server start`);
-    log.notice(`Creating AOF incr file ${this.manifest.lastIncrement?.name} on server start`);
+    log.notice(`Creating AOF base file ${this.files.manifest.base?.name} on server start`);
+    log.notice(`Creating AOF incr file ${this.files.manifest.lastIncrement?.name} on server start`);
   }
 
   /** Further writes must not be confirmed before the loaded ones are on disk. Returns whether they are. */
   private syncAtStart(): boolean {
-    const { directory, manifest, writer } = this;
+    const { writer } = this;
+    const { directory, manifest } = this.files;
     if (directory.has(directory.unsyncedName)) return false;
     try {
       directory.syncAll(manifest);
@@ -291,20 +249,20 @@ export class Aof {
   }
 
   private continueAtStart(): void {
-    const { directory } = this;
-    const manifest = this.manifest.copy();
+    const { directory } = this.files;
+    const manifest = this.files.manifest.copy();
     const last = manifest.lastIncrement;
     // New writes must not go into a file that precedes an unlisted one.
     const isContinued = last !== null && last.sequence === manifest.incrementSequence;
     const { name } = isContinued ? last : manifest.addIncrement(directory.names.prefix);
-    this.openIncrement(directory, name, isContinued ? 'a' : 'w');
+    this.openIncrement(name, isContinued ? 'a' : 'w');
     if (!isContinued) directory.writeManifest(manifest);
-    this.manifest = manifest;
+    this.files.manifest = manifest;
     this.context.log.notice(
       `${isContinued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`,
     );
     this.enter('on');
-    this.cleanUp();
+    this.files.cleanUp();
   }
 
   /** If the disk still fails, the server starts, and rejects writes. */
@@ -313,7 +271,7 @@ export class Aof {
     try {
       this.writeFiles();
     } catch (error) {
-      this.logFailure(error);
+      this.files.logFailure(error);
       this.beginRecovery(systemErrorText((isError(error) && error.cause) || error));
     }
   }
@@ -323,120 +281,10 @@ export class Aof {
     this.state = state;
   }
 
-  /** Creates the folder if necessary, locks its files, and sets aside those that its manifest does not list. */
-  makeFolder(directory = this.directory): void {
-    this.lockFiles(directory);
-    try {
-      directory.make(directory.path !== this.checkedPath);
-    } catch (cause) {
-      const { folder } = directory.names;
-      throw new StepError(`Can't open or create append-only dir ${folder}`, { cause });
-    }
-    if (!this.isManifestRead) this.manifest = directory.readManifest();
-    this.isManifestRead = true;
-    if (directory.path !== this.checkedPath) {
-      for (const name of directory.unlisted()) directory.setAside(name);
-      this.checkedPath = directory.path;
-      this.needsCleanup = true;
-    }
-    directory.skipUnlistedNumbers(this.manifest);
-  }
-
-  newDraft(): AofDraft {
-    return new AofDraft(this.directory, ++this.drafts);
-  }
-
   /** Opens an incremental file for further changes. @throws {StepError} */
-  openIncrement(directory: AofDirectory, name: string, flags: 'a' | 'w'): void {
-    const file = directory.openIncrement(name, flags);
+  openIncrement(name: string, flags: 'a' | 'w'): void {
+    const file = this.files.directory.openIncrement(name, flags);
     this.writer.open(file, file.initialBytes);
-  }
-
-  /** @throws {LoadFailure} When the manifest cannot be read. The reason is logged. */
-  private readManifest(): void {
-    try {
-      this.manifest = this.directory.readManifest();
-    } catch (error) {
-      throw this.manifestFailure(error);
-    }
-  }
-
-  private manifestFailure(error: unknown): LoadFailure {
-    this.logFailure(error);
-    if (error instanceof ManifestError) {
-      const command = repairCommand(this.directory);
-      this.context.log.warning(`If the manifest is empty or zeroed, rebuild it with: ${command}`);
-    }
-    return new LoadFailure();
-  }
-
-  /** Whether the manifest lists history files, i.e. files replaced by a rewrite, and they are to be deleted. */
-  get hasHistory(): boolean {
-    return this.manifest.history.length > 0 && !this.context.config.values.aofDisableAutoGc;
-  }
-
-  /** Deletes the history files, and removes them from the manifest, which must be on disk. */
-  private removeHistory(logs = true): void {
-    if (!this.hasHistory) return;
-    const { directory } = this;
-    const manifest = this.deleteHistory(directory, logs);
-    directory.writeManifest(manifest);
-    this.manifest = manifest;
-  }
-
-  /** Deletes the history files. Returns a manifest that lists only those which remain, so that none is forgotten. */
-  deleteHistory(directory: AofDirectory, logs = true): AofManifest {
-    const manifest = this.manifest.copy();
-    manifest.history = manifest.history.filter(({ name }) => {
-      if (manifest.files.some((file) => file.name === name)) return false;
-      if (logs) this.context.log.notice(`Removing the history file ${name} in the background`);
-      return !directory.remove(name);
-    });
-    return manifest;
-  }
-
-  /** Deletes all files that the AOF no longer needs. What fails is tried again. */
-  private cleanUp(logs = true): void {
-    try {
-      const isUnmarked = this.unmark();
-      const isClean = this.directory.removeUnfinished();
-      this.removeHistory(logs);
-      this.needsCleanup = !isUnmarked || !isClean || this.hasHistory;
-    } catch (error) {
-      if (logs) this.logFailure(error);
-      this.needsCleanup = true;
-    }
-  }
-
-  private retryCleanup(): void {
-    if (!this.needsCleanup || !this.context.dataset.maySnapshot) return;
-    const { directory } = this;
-    if (directory.path !== this.checkedPath) return;
-    try {
-      // It may be the sync of this manifest that has failed.
-      if (this.hasHistory) directory.writeManifest(this.manifest);
-    } catch {
-      return; // The first failure was logged.
-    }
-    this.cleanUp(false);
-  }
-
-  private markUnsynced(): void {
-    const { directory } = this;
-    try {
-      if (!this.isMarked) directory.touch(directory.unsyncedName);
-      this.isMarked = true;
-    } catch {
-      // `tick` tries again. The log has the error of the fsync.
-    }
-  }
-
-  /** Deletes the marker unless it is needed. Returns false if that fails. */
-  unmark(): boolean {
-    if (this.state !== 'on' || (this.writer.syncError ?? this.recoversFrom) !== null) return true;
-    const { directory } = this;
-    this.isMarked = false;
-    return directory.remove(directory.unsyncedName);
   }
 
   /** Stops appending to the files, and schedules their replacement. */
@@ -451,28 +299,14 @@ export class Aof {
     this.rewrite.isScheduled = true;
   }
 
-  /** A new base and its manifest are on disk. */
+  /** A new base and its manifest are on disk. @internal */
   baseInstalled(baseBytes: number): void {
     if (this.recoversFrom !== null)
       this.context.log.notice('AOF write error looks solved. The server can write again.');
     this.recoversFrom = null;
     this.baseBytes = this.totalBytes = baseBytes + this.writer.fileBytes;
     this.enter('on');
-  }
-
-  /** Returns the log message for an error. */
-  failureText(error: unknown): string {
-    if (error instanceof StepError) return `${error.message}: ${systemErrorText(error.cause)}`;
-    if (error instanceof FileFailure)
-      return `Write error writing append only file on disk: ${systemErrorText(error.cause)}`;
-    if (pathOf(error) !== undefined) return `Can't read ${fileErrorText(error)}`;
-    return isError(error) ? error.message : String(error);
-  }
-
-  logFailure(error: unknown): void {
-    const { log } = this.context;
-    if (error instanceof ManifestError) for (const entry of error.entries) log.warning(entry);
-    else log.warning(this.failureText(error));
+    if (this.writer.syncError === null) this.files.unmark();
   }
 
   /**
@@ -501,7 +335,7 @@ export class Aof {
     if (this.state !== 'off' && !writer.isIdle && !this.flush()) return;
     if (this.state !== 'off' && writer.syncError !== null && this.context.dataset.isSettled)
       this.beginRecovery(writer.syncError);
-    if (this.recoversFrom !== null) this.markUnsynced();
+    if (this.recoversFrom !== null) this.files.markUnsynced();
     this.rewrite.tick();
   }
 
@@ -530,7 +364,7 @@ export class Aof {
   resume(rdbPath: string | null = null): void {
     const { appendonly, aofUseRdbPreamble } = this.context.config.values;
     if (!this.isStarted || this.state !== 'off' || !appendonly) return;
-    const { directory } = this;
+    const { directory } = this.files;
     const reuse = (name: string) => {
       directory.moveIn(rdbPath as string, name);
       this.context.log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
@@ -546,10 +380,10 @@ export class Aof {
   /** Returns false if `replace` fails. The files then lack the present data. */
   private tryReplacing(replace: () => void): boolean {
     try {
-      this.makeFolder();
+      this.files.makeFolder();
       replace();
     } catch (error) {
-      this.logFailure(error);
+      this.files.logFailure(error);
       this.lostChanges++;
       return false;
     }
@@ -557,7 +391,8 @@ export class Aof {
   }
 
   private writeFiles(): void {
-    const { baseFormat: format, directory, rewrite } = this;
+    const { baseFormat: format, rewrite } = this;
+    const { directory } = this.files;
     this.replaceFiles(format, (name) => rewrite.writeBaseNow(directory.pathOf(name), format));
   }
 
@@ -567,8 +402,9 @@ export class Aof {
    * @param makeBase - Puts the base into the folder under this name.
    */
   private replaceFiles(format: BaseFormat, makeBase: (name: string) => void): void {
-    const { directory, writer } = this;
-    const [draft, manifest] = [this.newDraft(), this.manifest.copy()];
+    const { writer } = this;
+    const { directory } = this.files;
+    const [draft, manifest] = [this.files.newDraft(), this.files.manifest.copy()];
     const base = manifest.addBase(directory.names.prefix, format);
     manifest.retireIncrements(0);
     const increment = manifest.addIncrement(directory.names.prefix);
@@ -582,10 +418,10 @@ export class Aof {
       draft.adopt();
     } catch (error) {
       draft.discard();
-      this.needsCleanup = true;
+      this.files.needsCleanup = true;
       throw error;
     }
-    this.manifest = manifest;
+    this.files.manifest = manifest;
     this.recoveredChanges = this.lostChanges;
     writer.reset();
     writer.open(draft.takeIncrement(), 0);
@@ -597,7 +433,7 @@ export class Aof {
     }
     this.baseInstalled(baseBytes);
     this.context.lifecycle.datasetStored('aof');
-    this.cleanUp();
+    this.files.cleanUp();
   }
 
   private turnOff(): void {
@@ -614,8 +450,7 @@ export class Aof {
       log.notice('AOF was disabled but there is a scheduled AOF background, cancel it.');
     }
     this.rewrite.abort();
-    this.lock.release();
-    this.checkedPath = '';
+    this.files.release();
     this.context.lifecycle.aofSynced();
   }
 
@@ -705,7 +540,7 @@ export class Aof {
     if (this.isComplete && this.writer.bufferedBytes === 0)
       this.commandsAtStop = this.context.stats.commandsProcessed;
     this.writer.close();
-    this.lock.release();
+    this.files.release();
     this.state = 'off';
   }
 }

@@ -1,4 +1,5 @@
 /** One fault at each file call of each operation. `SWEEP=text` selects the runs whose names contain the text. */
+import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { IS_FULL_RUN } from '../../helpers/long-run.js';
 import { runInThreads } from '../../helpers/threads.js';
@@ -9,6 +10,11 @@ const { SWEEP } = process.env;
 /** The ordinary run takes every so many runs. A prime, so that successive calls get different faults. */
 const STRIDE = 29;
 const SHOWN_FINDINGS = 3;
+/** The runner's time limit applies to each test. */
+const PARTS = IS_FULL_RUN ? 8 : 1;
+const ONCE_FAILED = readFileSync('tests/server/disk-sweep/once-failed.txt', 'utf8')
+  .trim()
+  .split(/\r?\n/);
 
 const nameOf = ({ call, fault, operation }: Run) =>
   call === undefined ? `${operation}: no fault` : `${operation}: ${call} ${fault}`;
@@ -21,7 +27,6 @@ async function performAll(runs: readonly Run[]): Promise<Outcome[]> {
 }
 
 function judge(t, outcomes: readonly Outcome[]): void {
-  t.not(outcomes.length, 0);
   for (const { findings, log, run } of outcomes) {
     if (outcomes.length === 1 && SWEEP === nameOf(run)) for (const line of log) t.comment(line);
     t.strictSame(findings.slice(0, SHOWN_FINDINGS), [], `SWEEP='${nameOf(run)}'`);
@@ -45,10 +50,25 @@ t.test('each operation succeeds on a working disk, and shows its file calls', as
   }
 });
 
-t.test('a fault at a file call loses nothing, and leaves nothing behind', async (t) => {
-  const isSelected = (run: Run, i: number) =>
-    SWEEP ? nameOf(run).includes(SWEEP) : IS_FULL_RUN || i % STRIDE === 0;
-  const selected = runs.filter(isSelected);
-  t.comment(`${selected.length} of ${runs.length} runs`);
-  judge(t, await performAll(selected));
+t.test('the runs that once failed still exist', { skip: SWEEP !== undefined }, async (t) => {
+  const names = runs.map(nameOf);
+  t.strictSame(
+    ONCE_FAILED.filter((name) => !names.includes(name)),
+    [],
+  );
 });
+
+function isSelected(run: Run, i: number): boolean {
+  if (SWEEP) return nameOf(run).includes(SWEEP);
+  return IS_FULL_RUN || i % STRIDE === 0 || ONCE_FAILED.includes(nameOf(run));
+}
+
+for (let part = 0; part < PARTS; part++) {
+  t.test(`a fault loses nothing, and leaves nothing behind: part ${part + 1}`, async (t) => {
+    const selected = runs.filter(isSelected);
+    const size = Math.ceil(selected.length / PARTS);
+    t.comment(`${selected.length} of ${runs.length} runs`);
+    t.not(selected.length, 0);
+    judge(t, await performAll(selected.slice(part * size, (part + 1) * size)));
+  });
+}

@@ -1,4 +1,5 @@
 /** One run: a fault strikes one file call of an operation. Then the disk works again, and the files are checked. */
+import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
 import { Random } from '../../../datatypes/random.js';
 import { traceOf } from '../../../protocol/thrown.js';
@@ -40,6 +41,12 @@ export interface Outcome {
 const TEMPORARY = /(^|\/)temp-|\.(tmp|unlisted|unsynced)$/;
 /** The time in which the server must accept writes again, once the disk works. */
 const RECOVERY_MS = 2000;
+
+/** Without the random part of a temporary name. */
+const plain = (path: string) => path.replace(/\d+\.[0-9a-f]{8}/, 'X');
+
+/** What a server has found in the files of a power cut, or why it did not start. Many runs leave the same files. */
+const loaded = new Map<string, unknown[] | string>();
 
 class Trial {
   readonly stage: Stage;
@@ -90,7 +97,7 @@ class Trial {
   private breakDisk(): void {
     const { calls, run, stage } = this;
     stage.files.before = (call, path) => {
-      const name = `${call} ${path.replace(/\d+\.[0-9a-f]{8}|-[0-9a-f-]{36}/, 'X') || '.'}`;
+      const name = `${call} ${plain(path) || '.'}`;
       const count = calls.filter((one) => one.startsWith(`${name} #`)).length;
       const isFirst = calls[calls.push(`${name} #${count + 1}`) - 1] === run.call;
       if (isFirst) {
@@ -108,7 +115,7 @@ class Trial {
     if (this.operation.hasUnsyncedFiles && ledger.promised === 0) return;
     for (const survivors of ['nothing', 'names', this.random] as const) {
       const image = files.image(survivors);
-      const key = [...image].map(([path, bytes]) => `${path} ${bytes?.toString('latin1')}`).join();
+      const key = this.keyOf(image);
       this.cuts.set(key, { expected: ledger.expected, image, when });
     }
   }
@@ -186,17 +193,29 @@ class Trial {
     this.expect(!path || files.image().get(path).includes(text), `${path} has lost: ${text}`);
   }
 
+  /** Equal for the same files in two runs of an operation. */
+  private keyOf(image: Image): string {
+    const text = [...image].map(([path, bytes]) => [plain(path), bytes?.toString('latin1')]).join();
+    const portable = text.replaceAll(this.stage.files.root, '');
+    return createHash('sha256').update(`${this.run.operation} ${portable}`).digest('hex');
+  }
+
   private async checkCuts(): Promise<void> {
-    const { operation, stage } = this;
-    for (const { expected, image, when } of this.cuts.values()) {
-      await stage.kill();
-      stage.files.restore(image);
+    const { stage } = this;
+    for (const [key, { expected, image, when }] of this.cuts) {
       stage.scene.note(`=== a power cut ${when}: ${[...image.keys()].join(' ')}`);
-      const isUp = await stage.launch(operation.readerArgs);
-      const found = isUp ? await stage.read() : null;
-      const mistake = isUp ? stage.mistakeIn(found, expected) : stage.startupError;
+      if (!loaded.has(key)) loaded.set(key, await this.load(image));
+      const found = loaded.get(key);
+      const mistake = typeof found === 'string' ? found : stage.mistakeIn(found, expected);
       this.expect(mistake === null, `after a power cut ${when}: ${mistake}`);
     }
+  }
+
+  private async load(image: Image): Promise<unknown[] | string> {
+    const { operation, stage } = this;
+    await stage.kill();
+    stage.files.restore(image);
+    return (await stage.launch(operation.readerArgs)) ? stage.read() : stage.startupError;
   }
 }
 
