@@ -43,15 +43,26 @@ export class AofDraft {
     this.file = this.directory.openIncrement(name, 'w');
   }
 
-  /** Opens the directory now, so that `takeIncrement` can sync it in the background. @throws {StepError} */
+  /** Opens the directory now, so that its sync after `adopt` cannot fail for lack of a descriptor. @throws {StepError} */
   openFolder(): void {
     this.folder = this.directory.open();
+  }
+
+  /** Syncs and closes the directory of `openFolder`. @throws {Error} The system's error. */
+  syncFolder(): void {
+    const { folder } = this;
+    this.folder = null;
+    try {
+      folder?.sync();
+    } finally {
+      folder?.close();
+    }
   }
 
   /**
    * Returns the file made by `createIncrement`. The caller must close it.
    *
-   * @param onFailure - Is told if the sync of the directory fails: see `openFolder`.
+   * @param onFailure - If the directory is still open, it is synced in the background, and this is told of an error.
    */
   takeIncrement(onFailure: (error: unknown) => void = () => {}): DiskAppendFile {
     const { file, folder } = this;

@@ -9,7 +9,6 @@
  * same way, and writes are rejected until then. A marker makes the next startup do that, if this server ends first.
  */
 
-import type { StepError } from '../../persistence/aof/directory.js';
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { isError } from '../../protocol/thrown.js';
@@ -415,6 +414,7 @@ export class Aof {
       baseBytes = directory.sizeOf(base.name);
       draft.createIncrement(increment.name);
       draft.stageNow(manifest);
+      draft.openFolder();
       draft.adopt();
     } catch (error) {
       draft.discard();
@@ -424,13 +424,13 @@ export class Aof {
     this.files.manifest = manifest;
     this.recoveredChanges = this.lostChanges;
     writer.reset();
-    writer.open(draft.takeIncrement(), 0);
     try {
-      directory.sync();
+      draft.syncFolder();
     } catch (error) {
-      this.enter('on');
-      return writer.syncFailed((error as StepError).cause);
+      writer.syncFailed(error);
     }
+    writer.open(draft.takeIncrement(), 0);
+    if (writer.syncError !== null) return this.enter('on');
     this.baseInstalled(baseBytes);
     this.context.lifecycle.datasetStored('aof');
     this.files.cleanUp();

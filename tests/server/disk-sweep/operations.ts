@@ -130,6 +130,7 @@ function replica(config: string): Operation {
   };
   const act = async (stage: Stage) => {
     await ask(stage.primary, 'debug change-repl-id', 'client kill type replica');
+    await stage.within(50, () => false);
     await stage.ask(`replicaof ${stage.primary.host} ${PORT}`);
     const isLinked = async () => /link_status:up/.test(`${await stage.ask('info replication')}`);
     if (!(await stage.within(3000, isLinked))) return false;

@@ -144,7 +144,8 @@ class Trial {
     const { operation, stage } = this;
     if (operation.isStartup || operation.store || stage.subject.exitCode === 0) return;
     this.expect(stage.isUp, 'it exits without a free descriptor');
-    if (stage.subject.engine?.aof.state !== 'on') return;
+    const { aof, primaryLink } = stage.subject.engine ?? {};
+    if (aof?.state !== 'on' || (stage.primary !== null && !primaryLink.isUp)) return;
     this.expect(await stage.writeDurably(), 'it does not sync without a free descriptor');
   }
 
