@@ -8,6 +8,7 @@
 import { dirname } from 'node:path';
 import { removeQuietly, withFile, writeWhole } from '../../../persistence/disk.js';
 import { fileErrorText, systemErrorText } from '../../../persistence/strerror.js';
+import { codeOf } from '../../../protocol/thrown.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { StartRefused } from '../../context/failures.js';
@@ -83,6 +84,8 @@ export class MissingData {
       this.marker = path;
       this.storedFlaw = stats.size > 0 ? 'other-shard' : 'missing-write';
     } catch (cause) {
+      // `dbfilename` may leave no room for the ending.
+      if (codeOf(cause) === 'ENAMETOOLONG') return;
       throw new StartRefused(`Can't read ${fileErrorText(cause)}`, { cause });
     }
   }
