@@ -269,7 +269,7 @@ export class WatchedFileSystem {
 
   private perform(call: string, [target, ...rest]): unknown {
     const file = typeof target === 'number' ? this.files.get(target) : null;
-    if (this.isDead || file === undefined) throw systemError('EBADF', call);
+    if (this.isDead || file === undefined) throw systemError('EIO', call);
     const path = file?.path ?? target;
     const fault = this.before(call, relative(this.root, call === 'rename' ? rest[0] : path));
     const run = (...args) => real[`${call}Sync`](file?.descriptor ?? target, ...args);
@@ -278,7 +278,7 @@ export class WatchedFileSystem {
       if (call === 'write') run(rest[0], rest[1], rest[2] >> 1);
       this.kill();
       this.onKill();
-      throw systemError('EBADF', call);
+      throw systemError('EIO', call);
     }
     // The descriptor is free even after an error.
     if (call === 'close') this.files.delete(target);
