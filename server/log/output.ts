@@ -1,11 +1,10 @@
 /**
- * Writes the lines of the log to a file or to standard output. Writing never blocks the server, nor stops it on errors.
+ * Writes the lines of the log. Writing never blocks the server, nor stops it on errors.
  *
  * Lines that cannot be written stay in a buffer and are retried, e.g. when the disk is full or nobody reads the pipe.
  * When the buffer is full, further lines are lost. Once the buffer is written, the log tells how many were lost.
  */
-import { closeSync, constants, fstatSync, openSync, writeSync } from 'node:fs';
-import { Socket } from 'node:net';
+import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { blockThread } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import { codeOf } from '../../protocol/thrown.js';
@@ -31,12 +30,14 @@ export class LogOutput implements LogSink {
   private bufferedBytes = 0;
   private lost = 0;
   private retryMs = FIRST_RETRY_MS;
+  /** Set when `flush` has waited in vain, so that several calls at exit do not add up. */
+  private isStalled = false;
 
   constructor(writeNow: WriteNow) {
     this.writeNow = writeNow;
   }
 
-  write(line: string): void {
+  write(line: string | Uint8Array): void {
     if (this.lost > 0 || this.bufferedBytes >= MAX_BUFFERED_BYTES) {
       this.lost++;
       return;
@@ -50,10 +51,24 @@ export class LogOutput implements LogSink {
 
   /** Writes the buffer before the process ends. Blocks for up to a second if the reader is slow. */
   flush(): void {
-    for (let waitedMs = 0; waitedMs < MAX_FLUSH_MS; waitedMs += FLUSH_STEP_MS) {
-      if (codeOf(this.writeBuffer()) !== 'EAGAIN') return;
+    for (let waitedMs = this.isStalled ? MAX_FLUSH_MS : 0; ; waitedMs += FLUSH_STEP_MS) {
+      this.isStalled = codeOf(this.writeBuffer()) === 'EAGAIN' || this.isWriting();
+      if (!this.isStalled || waitedMs >= MAX_FLUSH_MS) return;
       blockThread(FLUSH_STEP_MS);
     }
+  }
+
+  /** Whether bytes that `writeNow` has accepted are still on their way. */
+  protected isWriting(): boolean {
+    return false;
+  }
+
+  /** Puts bytes that `writeNow` has accepted back at the front of the buffer. */
+  protected writeAgain(bytes: Buffer): void {
+    if (bytes.length === 0) return;
+    this.buffered.unshift(bytes);
+    this.bufferedBytes += bytes.length;
+    if (this.buffered.length === 1) this.writeOrRetry();
   }
 
   private writeOrRetry(): void {
@@ -81,45 +96,6 @@ export class LogOutput implements LogSink {
     if (lost > 0) this.onLost(lost);
     return null;
   }
-}
-
-/** Writes to standard output, or with 2 to standard error. */
-export function standardOutput(descriptor: 1 | 2 = 1): LogOutput {
-  return new LogOutput(nonBlockingWriter(descriptor));
-}
-
-/** It uses a new file description, because other processes that share the pipe or terminal must not become non-blocking too. */
-function nonBlockingWriter(shared: number): WriteNow {
-  const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
-  try {
-    // Windows would look for /proc on the current drive. A file does not block, and would be reopened at its beginning.
-    const isUsable = process.platform === 'win32' || fstatSync(shared).isFile();
-    const own = isUsable
-      ? shared
-      : openSync(`/proc/self/fd/${shared}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
-    return (bytes) => writeSync(own, bytes);
-  } catch {
-    return switchingWriter(shared);
-  }
-}
-
-/** A socket cannot be reopened, nor can a pipe outside Linux. It is made non-blocking only during each write. */
-function switchingWriter(fd: number): WriteNow {
-  let handle: { setBlocking?(isBlocking: boolean): void } | undefined;
-  try {
-    handle = Reflect.get(new Socket({ fd, readable: false }), '_handle');
-  } catch {
-    // Neither a socket nor a pipe.
-  }
-  handle?.setBlocking?.(true);
-  return (bytes) => {
-    handle?.setBlocking?.(false);
-    try {
-      return writeSync(fd, bytes);
-    } finally {
-      handle?.setBlocking?.(true);
-    }
-  };
 }
 
 /** Appends to a log file. It is opened for each write, so that it can be rotated: after a move it is created again. */

@@ -3,20 +3,22 @@ import type { SystemClock } from '../../datatypes/clock.js';
 import { filePath } from '../config/file-path.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import { Log, type LogRole } from '../log/log.js';
-import { logFile, standardOutput } from '../log/output.js';
+import { logFile } from '../log/output.js';
+import { type StreamName, standardOutput } from '../log/standard-output.js';
 import { openSyslog } from './syslog.js';
 
 /**
  * @param role - Left out for a server, whose role may change.
- * @param usualOutput - Opens the output to use without `logfile`.
+ * @param usualOutput - The output to use without `logfile`.
  */
 export function makeLog(
   values: ConfigValues,
   clock: SystemClock,
   role?: LogRole,
-  usualOutput = standardOutput,
+  usualOutput: StreamName = 'stdout',
 ): Log {
-  const sink = values.logfile === '' ? usualOutput() : logFile(filePath(values, values.logfile));
+  const sink =
+    values.logfile === '' ? standardOutput(usualOutput) : logFile(filePath(values, values.logfile));
   const log = new Log({
     settings: values,
     now: () => Math.floor(clock.nowMicros() / 1000),

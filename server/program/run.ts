@@ -30,6 +30,7 @@ import { PROGRAM_NAME } from '../context/own-files.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
+import { bufferStandardStreams } from '../log/standard-output.js';
 import { importModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
@@ -113,6 +114,7 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     await daemonize({ args: given, config, texts: launch.texts }, new SystemClock());
     return 'ended';
   }
+  bufferStandardStreams();
   const options = { commands, isBare: args.length === 0, launch, watches };
   return (await serve(config, loaded, options)) ? 'serving' : 'ended';
 }

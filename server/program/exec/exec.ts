@@ -7,6 +7,7 @@ import { loopIterations } from '../../../datatypes/event-loop.js';
 import { FatalConfigError } from '../../config/file.js';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
 import type { ValkeyServer } from '../../index.js';
+import { bufferStandardStreams } from '../../log/standard-output.js';
 import { NAMING_PARAMETERS } from '../../project/data-directory.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
 import { addressKey } from '../../redirect/address.js';
@@ -72,10 +73,13 @@ export async function exec(given: readonly string[]): Promise<void> {
       : null;
     const interrupts = new Interrupts();
     const env = environmentFor(running, routes, run, tell);
+    const stopBuffering = bufferStandardStreams();
     void runCommand(args.command, env, interrupts, tell).then(async ({ code, hasStarted }) => {
       // The last client may not have been accepted yet.
       await loopIterations(2);
       await interrupts.waitForClients(() => hints.hasClients, tell);
+      // The last messages are worth waiting for, as nobody needs the servers anymore.
+      stopBuffering();
       const events = readEvents(run);
       if (hasStarted) hints.finish(events, routes, code);
       if (workerCount?.() === 0) tell(NO_WORKERS);

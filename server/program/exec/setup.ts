@@ -1,6 +1,5 @@
 /** Combines the description of a server with the command line of `valkey-ts exec`, which overrides it. */
 
-import { writeSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SystemClock } from '../../../datatypes/clock.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
@@ -12,7 +11,6 @@ import { TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
 import type { ClusterOptions } from '../../in-process/options.js';
 import { planOf, planWith } from '../../in-process/plan.js';
 import type { LogWriter } from '../../log/log.js';
-import { LogOutput } from '../../log/output.js';
 import { builtInNamed } from '../../modules/names.js';
 import { importModules } from '../../modules/startup.js';
 import { type DescribedServer, invalidServer } from '../../project/project-file.js';
@@ -109,8 +107,7 @@ function defaultsFor({ config, parameters }: StartupPlan): Map<ParameterName, st
 }
 
 function openLog(config: Config): LogWriter {
-  const standardError = () => new LogOutput((bytes) => writeSync(2, bytes));
-  const log = makeLog(config.values, new SystemClock(), undefined, standardError);
+  const log = makeLog(config.values, new SystemClock(), undefined, 'stderr');
   config.onChange('loglevel', () => log.updateLevel());
   return log;
 }

@@ -16,7 +16,11 @@ import type { ConfigValues } from '../../config/parameters/table.js';
 import { PROGRAM_NAME } from '../../context/own-files.js';
 import { Resolver } from '../../context/resolver.js';
 import { VERSION } from '../../context/version.js';
-import { type LogOutput, standardOutput } from '../../log/output.js';
+import {
+  bufferStandardStreams,
+  type StreamName,
+  standardOutput,
+} from '../../log/standard-output.js';
 import { useContainerDefaults } from '../container.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
 import { HealthSocket } from '../health-socket.js';
@@ -53,22 +57,20 @@ function outputFor(values: ConfigValues, clock: SystemClock, launch: Launch): Ou
   const log = makeLog(values, clock);
   const isLogged = values.logfile !== '' || values.logFormat !== 'legacy';
   const isPrinted = values.logfile !== '' || values.logFormat === 'legacy';
-  const [stdout, stderr] = [standardOutput(), standardOutput(2)];
-  for (const stream of [stdout, stderr]) process.on('exit', () => stream.flush());
-  const writer = (level: 'notice' | 'warning', stream: LogOutput) => {
+  const writer = (level: 'notice' | 'warning', stream: StreamName) => {
     return (text: string) => {
       if (isLogged) log[level](text);
       else if (log.isEnabled(level)) log.syslog?.write(level, text);
-      if (isPrinted) stream.write(`${text}\n`);
+      if (isPrinted) standardOutput(stream).write(`${text}\n`);
       if (level === 'warning') launch.warn(text);
     };
   };
   if (launch.isChild || !runsInBackground(values))
-    addSyslog(log, values, clock, writer('warning', stderr));
+    addSyslog(log, values, clock, writer('warning', 'stderr'));
   return {
-    notice: writer('notice', stdout),
-    warning: writer('warning', stdout),
-    error: writer('warning', stderr),
+    notice: writer('notice', 'stdout'),
+    warning: writer('warning', 'stdout'),
+    error: writer('warning', 'stderr'),
   };
 }
 
@@ -118,6 +120,7 @@ interface Start {
 
 async function supervise(start: Start): Promise<void> {
   const { clock, args, config, launch, output, plans } = start;
+  bufferStandardStreams();
   const dir = config.path('dir');
   const holder = readDisk((disk) => new FileLock(disk).take(dir, 'shard-*'));
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
