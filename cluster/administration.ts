@@ -4,7 +4,7 @@ import { broadcastPong } from './gossip.js';
 import { removeNode } from './handshake.js';
 import { type ClusterNode, nameOf, nameWithShard } from './node.js';
 import { becomePrimary, becomeReplica, stopFailovers } from './roles.js';
-import { logEmptied } from './slot-claims.js';
+import { logEmptied, nextPrimary } from './slot-claims.js';
 import { deleteRange } from './slot-map.js';
 import type { ClusterState } from './state.js';
 
@@ -105,11 +105,12 @@ export function setSlotNode(
 
 /** The own shard has no slots any more: this node follows the last one, if it may. */
 function loseLastSlot(state: ClusterState, owner: ClusterNode): void {
-  const { host, myself, settings } = state;
-  if (settings.allowReplicaMigration) {
-    const role = `a replica of ${nameWithShard(owner)}`;
+  const { host, myself } = state;
+  const next = nextPrimary(state, owner);
+  if (next !== null) {
+    const role = `a replica of ${nameWithShard(next)}`;
     host.log('notice', `Lost my last slot during slot migration. Reconfiguring myself as ${role}`);
-    becomeReplica(state, owner, true);
+    becomeReplica(state, next, true);
     broadcastPong(state);
   } else if (myself.isPrimary) logEmptied(state, owner);
 }

@@ -35,7 +35,7 @@ export interface ClusterHost {
   promote(): void;
   /** The replication offset; 0 until the first sync with a new shard is done. */
   replicationOffset(): number;
-  /** False while a script or MIGRATE is unfinished: it may still add to the replication stream, pause or not. */
+  /** False while a script, MIGRATE or SETSLOT is unfinished: it may still change the data or the slots, pause or not. */
   isStreamSettled(): boolean;
   /** Whether the data of a full sync is being loaded. */
   isLoading(): boolean;

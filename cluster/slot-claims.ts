@@ -17,6 +17,7 @@
  *    after the importer restarts, only that epoch protects the slot.
  * 6. A primary supports one successor for a slot at a time. While it has granted slots to a target, it neither reports its
  *    final offset to its replica nor votes for it. While that replica's failover runs, it grants none (`isBeingReplaced`).
+ * 7. Nor does it then take a slot from a migration: the replica would not claim it, and both would stay primaries.
  */
 
 import {
@@ -80,10 +81,11 @@ export function receiveClaim(state: ClusterState, claim: Claim): void {
   if (moved.some(({ source }) => source === myself))
     for (const replica of myself.replicas) sendUpdate(state, replica, claimant);
   const isNewPrimary = isTakenFromShard || isNewerEmptyPrimary(state, claim);
-  if (isNewPrimary && ownPrimary.slotCount === 0 && mayReplicateFrom(state, claimant)) {
-    const role = `a replica of node ${nameWithShard(claimant)}`;
+  const next = isNewPrimary && ownPrimary.slotCount === 0 ? nextPrimary(state, claimant) : null;
+  if (next !== null) {
+    const role = `a replica of node ${nameWithShard(next)}`;
     state.host.log('notice', `Configuration change detected. Reconfiguring myself as ${role}`);
-    becomeReplica(state, claimant, !isInSameShard(myself, claimant));
+    becomeReplica(state, next, !isInSameShard(myself, next));
     broadcastPong(state);
   } else if (isTakenFromShard && ownPrimary === myself) {
     if (myself.slotCount === 0) logEmptied(state, claimant);
@@ -159,8 +161,17 @@ export function secureImportedSlots(
   broadcastPong(state);
 }
 
-function mayReplicateFrom({ myself, settings }: ClusterState, claimant: ClusterNode): boolean {
-  return settings.allowReplicaMigration || isInSameShard(myself, claimant);
+/**
+ * Whom this node follows when `owner` has taken its primary's last slot; null if nobody. If a failover has taken the other
+ * slots, the shard is not empty, and its new primary needs its replicas.
+ */
+export function nextPrimary(state: ClusterState, owner: ClusterNode): ClusterNode | null {
+  const { myself, nodes, settings } = state;
+  if (isInSameShard(myself, owner)) return owner;
+  const successor = nodes.voters.find(
+    (node) => isInSameShard(myself, node) && node.configEpoch > myself.epoch,
+  );
+  return successor ?? (settings.allowReplicaMigration ? owner : null);
 }
 
 /** Of two primaries without slots in one shard, the older one follows the newer one. */
@@ -220,7 +231,7 @@ function updateMigration(state: ClusterState, { claimant, epoch }: Claim, slot: 
     );
     state.changed('written');
   }
-  if (!myself.isPrimary || slots.importing.get(slot) !== claimant) return;
+  if (!myself.isPrimary || slots.importing.get(slot) !== claimant || state.isBeingReplaced) return;
   // The source has given it up, and nobody else has told this node that it is the owner.
   state.host.log(
     'notice',

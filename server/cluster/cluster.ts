@@ -49,6 +49,7 @@ type HostEffects = Pick<
   | 'replicateFrom'
   | 'promote'
   | 'replicationOffset'
+  | 'isStreamSettled'
   | 'lacksData'
   | 'primarySilentMs'
   | 'pauseWrites'
@@ -111,7 +112,7 @@ export class ServerCluster {
       replicationOffset: () => effects.replicationOffset(),
       isLoading: () => context.dataset.phase === 'loading',
       lacksData: () => effects.lacksData(),
-      isStreamSettled: () => !context.effects.isMidTransaction,
+      isStreamSettled: () => effects.isStreamSettled(),
       primarySilentMs: () => effects.primarySilentMs(),
       pauseWrites: (forMs) => effects.pauseWrites(forMs),
       resumeWrites: () => effects.resumeWrites(),

@@ -12,6 +12,7 @@ import type { ClusterEffects, ModuleTraffic } from './cluster.js';
 import { replicationPortOf } from './endpoint.js';
 
 export interface EffectsParts {
+  readonly blockedClients: { awaitsReplicas(command: string): boolean };
   readonly context: ServerContext;
   readonly fullSync: Pick<FullSyncReceiver, 'isReceiving'>;
   readonly missingData: Pick<MissingData, 'isNewInShard' | 'isUnfit' | 'joinedShard' | 'onSynced'>;
@@ -42,6 +43,8 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
       if (!context.isReplica) return replication.offset;
       return missingData.isNewInShard ? 0 : (primaryLink.position?.offset ?? 0);
     },
+    isStreamSettled: () =>
+      !context.effects.isMidTransaction && !parts.blockedClients.awaitsReplicas('cluster|setslot'),
     lacksData: () => context.isReplica && missingData.isUnfit,
     whenSynced(listener) {
       missingData.onSynced = listener;

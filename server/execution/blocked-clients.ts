@@ -158,6 +158,11 @@ export class BlockedClients implements DatabaseListener {
     };
   }
 
+  /** Whether a call of this command is waiting for acknowledgements. @internal */
+  awaitsReplicas(command: string): boolean {
+    return [...this.unacknowledged].some(({ entry }) => entry.fullName === command);
+  }
+
   /** There are new acknowledgements: unblocks the clients that have enough. */
   acknowledged(): void {
     for (const blocked of this.unacknowledged) {

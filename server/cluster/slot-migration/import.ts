@@ -137,6 +137,9 @@ export class SlotImport implements SlotSource {
   private takeOver(): void {
     const { debug, cluster } = this.parts;
     if (debug.preventsFailover) return;
+    // A forced failover pauses nothing. Its winner would not claim these slots, and the shard would have two primaries.
+    if (cluster.now.state.isBeingReplaced)
+      return this.fail('A failover of the target node is in progress');
     cluster.now.change((state) => takeSlots(state, this.job.ranges));
     this.context.log.notice(
       `Slot migration ${this.job} completed successfully. This node is now the owner of the slots`,

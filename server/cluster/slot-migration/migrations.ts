@@ -286,6 +286,8 @@ export class SlotMigrations {
    * name.
    */
   mustWait(client: Client, entry: CommandEntry, request: Request): boolean {
+    // Two nodes that send each other slots would wait for each other.
+    if (entry.fullName === 'cluster|syncslots') return false;
     const queue = entry.isExec ? (client.transaction?.queue ?? []) : [{ entry, request }];
     const { commands, slot } = new RequestedKeys(queue, client.db, this.context.keyspace.databases);
     if (commands.some(({ runsScript }) => runsScript)) return true;

@@ -151,5 +151,6 @@ export const MIGRATION_COMMANDS: readonly Command[] = [
       summary: 'Carries the messages that two nodes exchange during an atomic slot migration.',
     },
     syncSlots,
+    { mayReplicate: true },
   ),
 ];

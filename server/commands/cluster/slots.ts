@@ -266,5 +266,6 @@ export const SLOTS_COMMANDS: readonly Command[] = [
       summary: 'Marks a slot as importing, migrating or stable, or assigns it to a node.',
     },
     setSlot,
+    { mayReplicate: true },
   ),
 ];

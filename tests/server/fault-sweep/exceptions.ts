@@ -8,11 +8,13 @@ import { TAGS } from './workload.js';
 const hasLogged = ({ log }: Outcome, text: string) => log.some((line) => line.includes(text));
 const wasPromoted = (outcome: Outcome, name = '') =>
   hasLogged(outcome, `${name}: Setting secondary replication ID`);
+const isPlanned = ({ run }: Outcome) =>
+  run.fault === 'failover' && run.cut === 'nothing' && run.victim.endsWith('-replica');
 const isLoss = (finding: string) => /^(lost|unconfirmed):/.test(finding);
 
 export const EXCEPTIONS: Record<string, (outcome: Outcome, finding: string) => boolean> = {
   'a failover loses writes that the replica has not confirmed': (outcome, finding) =>
-    finding.startsWith('unconfirmed:') && wasPromoted(outcome),
+    finding.startsWith('unconfirmed:') && wasPromoted(outcome) && !isPlanned(outcome),
 
   'a failover loses the part of a migration that the replica has not received'(outcome, finding) {
     const { cut, operation } = outcome.run;
@@ -36,6 +38,11 @@ export const EXCEPTIONS: Record<string, (outcome: Outcome, finding: string) => b
 
   'a forced failover promotes a replica without its data': ({ run, victim }, finding) =>
     isLoss(finding) && run.fault === 'forced failover' && !victim.isLinked,
+
+  'a forced failover splits a shard whose primary is just taking over slots': ({ run }, finding) =>
+    /^(split|alone): target/.test(finding) &&
+    run.fault === 'forced failover' &&
+    run.moment === 'epoch raised',
 
   'a cluster does not elect a replica that has had no link since startup'({ run }, finding) {
     if (run.operation !== 'automatic cluster failover' || run.victim !== 'replica') return false;

@@ -66,6 +66,86 @@ async function finishOpenSlot(stage, named) {
   for (const node of [target, source]) await setSlot(stage, node, 'NODE', target);
 }
 
+const BY_KEY = {
+  importing: (stage, { source, target }) => setSlot(stage, target, 'IMPORTING', source),
+  migrating: (stage, { source, target }) => setSlot(stage, source, 'MIGRATING', target),
+  'half moved': (stage, { source, target }) => moveKeys(stage, source, target, 30),
+  moved: (stage, { source, target }) => moveKeys(stage, source, target),
+};
+
+/** Variants with slow links, in which a slot changes hands between two steps of a failover. */
+const RACE = { ...MIGRATION, hasOnlyFailovers: true, links: [], idleLinks: [] };
+
+function delayReplica({ named, network }, name: string, ms: number): void {
+  network.delay(named[name], named[`${name}-replica`], ms);
+}
+
+function slowHandover(replicaMs: number, seed: number) {
+  const later = (stage) => stage.clock.advance(10);
+  return {
+    ...RACE,
+    seed,
+    from: 'streaming',
+    moments: {
+      async established(stage, named) {
+        stage.network.delay(named.source, named.target, 20);
+        for (const name of ['source', 'target']) delayReplica(stage, name, replicaMs);
+        assert.equal(idOf(named.target) < idOf(named['target-replica']), seed === 1);
+        await established(stage, named);
+      },
+      streaming: reach('target', 'waiting-for-paused'),
+      paused: reach('source', 'failover-paused'),
+      requested: reach('target', 'failover-requested'),
+      granted: reach('source', 'failover-granted'),
+      'nearly taken': later,
+      // The target has not heard of it, so an election now gets a higher epoch than its claim will.
+      async 'epoch raised'(stage, { source }) {
+        void ask(source, 'CLUSTER', 'BUMPEPOCH');
+        await stage.clock.advance(3);
+      },
+      taken: reach('target', 'success'),
+      'nearly released': later,
+    },
+    // A write that waits on the target would hold back the messages behind it.
+    sequel: (stage) => stage.clock.advance(4 * replicaMs),
+  };
+}
+
+/** SETSLOT NODE follows the request for a failover. If the source gets it first, the target takes the slot by itself. */
+const lateAssignment = (first: string, afterMs: number, seed: number) => ({
+  ...RACE,
+  seed,
+  from: 'delayed',
+  moments: {
+    ...BY_KEY,
+    async delayed(stage, { target }) {
+      // As after an earlier import: the slot then arrives without a new epoch, which would stop the election.
+      if (first === 'source') await stage.awaited(target.call('CLUSTER', 'BUMPEPOCH'));
+      await stage.clock.advance(10);
+      delayReplica(stage, 'target', 300);
+    },
+  },
+  async sequel(stage, named) {
+    await stage.clock.advance(afterMs);
+    void ask(named[first], 'CLUSTER', 'SETSLOT', SLOT, 'NODE', idOf(named.target));
+  },
+  repair: finishOpenSlot,
+});
+
+/** The target has a lower ID than its replica with the first seed, and a higher one with the second. */
+const RACES = [1, 3].flatMap((seed) => [
+  ...[5, 30].map((ms) => [
+    `atomic migration, replicas ${ms} ms away, seed ${seed}`,
+    slowHandover(ms, seed),
+  ]),
+  ...['source', 'target'].flatMap((first) =>
+    [1, 400].map((ms) => [
+      `assignment on the ${first} ${ms} ms later, seed ${seed}`,
+      lateAssignment(first, ms, seed),
+    ]),
+  ),
+]);
+
 export const MIGRATIONS = {
   'atomic migration': {
     ...MIGRATION,
@@ -105,10 +185,7 @@ export const MIGRATIONS = {
   'migration by key': {
     ...MIGRATION,
     moments: {
-      importing: (stage, { source, target }) => setSlot(stage, target, 'IMPORTING', source),
-      migrating: (stage, { source, target }) => setSlot(stage, source, 'MIGRATING', target),
-      'half moved': (stage, { source, target }) => moveKeys(stage, source, target, 30),
-      moved: (stage, { source, target }) => moveKeys(stage, source, target),
+      ...BY_KEY,
       async 'replica told'(stage, { target, 'target-replica': replica }) {
         void ask(target, 'CLUSTER', 'SETSLOT', SLOT, 'NODE', idOf(target));
         await stage.until(() => !replica.engine.cluster.state.slots.importing.has(SLOT));
@@ -119,4 +196,5 @@ export const MIGRATIONS = {
     },
     repair: finishOpenSlot,
   },
+  ...Object.fromEntries(RACES),
 };

@@ -8,10 +8,14 @@ type Step = (stage: Stage, named: Stage['named']) => Promise<void>;
 export interface Operation {
   readonly isCluster?: boolean;
   readonly config?: object;
+  /** It determines the IDs, and so the winner if two epochs are equal. */
+  readonly seed?: number;
   /** In a cluster: three primaries, then their replicas. Otherwise: a primary, its replicas, then its Sentinels. */
   readonly names: readonly string[];
   /** The servers that get faults. */
   readonly victims: readonly string[];
+  /** Whether its only faults are failovers, because it is a variant for their timing. */
+  readonly hasOnlyFailovers?: boolean;
   /** Links that the operation needs. One is cut together with the fault. */
   readonly links: readonly string[];
   /** Links that it does not need. One is cut before it begins, so that a server misses all of it. */

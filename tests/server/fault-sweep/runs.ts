@@ -23,13 +23,14 @@ const FAULTS = [
   ['forced failover', 'memory'],
 ];
 
-function faultsOf({ isCluster, needsFiles, victims }) {
+function faultsOf({ hasOnlyFailovers, isCluster, needsFiles, victims }) {
   const all = victims.flatMap((victim) =>
     FAULTS.map(([fault, storage]) => ({ fault, storage, victim })),
   );
   // A failover swaps a replica with its primary, so it counts for both. A Sentinel has no data files.
   const partnerOf = (victim) => (victim === 'primary' ? 'replica' : `${victim}-replica`);
   return all
+    .filter(({ fault }) => fault.endsWith('failover') || !hasOnlyFailovers)
     .filter(({ fault }) => fault !== 'forced failover' || isCluster)
     .filter(
       ({ fault, victim }) => !fault.endsWith('failover') || !victims.includes(partnerOf(victim)),

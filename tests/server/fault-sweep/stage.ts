@@ -57,11 +57,11 @@ export class Stage {
     return Object.keys(this.named).find((name) => this.named[name] === server);
   }
 
-  async start({ config: own, isCluster, names }, storage: string): Promise<void> {
+  async start({ config: own, isCluster, names, seed = 1 }, storage: string): Promise<void> {
     const optionsOf = (name, more = {}) => {
       const dir = storage === 'memory' ? {} : { dir: join(this.directory, name) };
       const config = { ...CONFIG, ...STORAGE[storage], ...dir, ...own, ...more };
-      return { clock: this.clock, config, modules: ['search'], seed: 1 };
+      return { clock: this.clock, config, modules: ['search'], seed };
     };
     if (isCluster) {
       const options = optionsOf('cluster', { 'cluster-node-timeout': TIMEOUT_MS });

@@ -4,6 +4,7 @@ import t from 'tap';
 import { IS_FULL_RUN } from '../../helpers/long-run.js';
 import { runInThreads } from '../../helpers/threads.js';
 import { exceptionFor } from './exceptions.js';
+import { OPERATIONS } from './operations.js';
 import { RUNS, type Run } from './runs.js';
 import type { Outcome } from './trial.js';
 
@@ -17,10 +18,11 @@ const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
 
-/** One run for each moment, and those that have found a bug. */
+/** One run for each moment, except in the variants for timing, and those that have found a bug. */
 function sample(): Run[] {
   const momentOf = ({ moment, operation }: Run) => `${operation} ${moment}`;
-  const picked = [...new Set(RUNS.map(momentOf))].map((moment, i) => {
+  const usual = RUNS.filter(({ operation }) => !OPERATIONS[operation].hasOnlyFailovers);
+  const picked = [...new Set(usual.map(momentOf))].map((moment, i) => {
     const runs = RUNS.filter((run) => momentOf(run) === moment);
     return runs[(i * STRIDE) % runs.length];
   });

@@ -1,7 +1,7 @@
 /** One run: an operation reaches a moment, a fault strikes, everything heals, and the data is checked. */
 import { traceOf } from '../../../protocol/thrown.js';
 import { primaryOf } from '../../../server/in-process/replica.js';
-import { differingCopies, lostWrites, unrest, unservedTags } from './checks.js';
+import { differingCopies, lostWrites, splitShards, unrest, unservedTags } from './checks.js';
 import { OPERATIONS } from './operations.js';
 import type { Run } from './runs.js';
 import { ask, isPrimary, isUp, Stage, TIMEOUT_MS } from './stage.js';
@@ -75,7 +75,7 @@ async function heal(stage: Stage, run: Run): Promise<string[]> {
   await OPERATIONS[run.operation].repair?.(stage, stage.named);
   await stage.work(1);
   if ((await eventually(stage, unrest)).length > 0) return [...found, ...unrest(stage)];
-  return [...found, ...lostWrites(stage), ...(await differingCopies(stage))];
+  return [...found, ...splitShards(stage), ...lostWrites(stage), ...(await differingCopies(stage))];
 }
 
 export interface Outcome {

@@ -22,8 +22,9 @@ const start = (t, more = {}) =>
   });
 
 /** The key `b` is in the first shard, and `c` in the second. */
-async function startCluster(t, replicated: number, ofReplica = {}) {
-  const nodes = [await start(t), await start(t), await start(t)];
+async function startCluster(t, replicated: number, ofReplica = {}, ofPrimaries = {}) {
+  const nodes = [];
+  while (nodes.length < 3) nodes.push(await start(t, ofPrimaries));
   const replica = await start(t, ofReplica);
   await formCluster(nodes);
   await nodes[0].ask('SET b 1');
@@ -103,6 +104,29 @@ const DEMONSTRATIONS = {
     await untilAgreed(nodes);
     await replica.ask('CLUSTER FAILOVER FORCE');
     t.equal(await hasAsPrimary(replica, 'c'), false);
+  },
+
+  async 'a forced failover splits a shard whose primary is just taking over slots'(t) {
+    const patient = { 'cluster-manual-failover-timeout': 60_000, 'cluster-node-timeout': 60_000 };
+    const nodes = await startCluster(t, 1, patient, patient);
+    const [source, target, other, replica] = nodes;
+    await target.ask('DEBUG SLOTMIGRATION PREVENT-FAILOVER 1');
+    await source.ask(
+      `CLUSTER MIGRATESLOTS SLOTSRANGE ${slotOf('b')} ${slotOf('b')} NODE ${target.id}`,
+    );
+    await untilState(target, 'failover-granted');
+    await target.ask('DEBUG DROP-CLUSTER-PACKET-FILTER -2');
+    await replica.ask('CLUSTER FAILOVER FORCE');
+    t.equal(await hasAsPrimary(replica, 'c'), true);
+    // So that the target's claim has a lower epoch than the replica's, and not the same.
+    await untilReply(() => other.ask('CLUSTER BUMPEPOCH'), /BUMPED/);
+    await untilReply(() => replica.ask('CLUSTER BUMPEPOCH'), /BUMPED/);
+    await target.ask('DEBUG SLOTMIGRATION PREVENT-FAILOVER 0');
+    await untilState(target, 'success');
+    await target.ask('DEBUG DROP-CLUSTER-PACKET-FILTER -1');
+    await untilAgreed(nodes);
+    t.equal(await hasAsPrimary(target, 'b'), true);
+    t.equal(await hasAsPrimary(replica, 'c'), true);
   },
 
   async 'a cluster does not elect a replica that has had no link since startup'(t) {
