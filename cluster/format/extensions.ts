@@ -149,7 +149,9 @@ export function writeExtensions(extensions: Extensions): Buffer[] {
     written.push(bytes);
   };
   const addText = (name: TextName) => {
-    if (extensions[name] !== '') add(name, Buffer.from(`${extensions[name]}\0`, 'latin1'));
+    const text = extensions[name];
+    // Valkey would put any text into its nodes.conf, and then fail to start.
+    if (text !== '' && isPlainText(text)) add(name, Buffer.from(`${text}\0`, 'latin1'));
   };
   const addPort = (name: 'clientPort' | 'clientTlsPort') => {
     const port = extensions[name];

@@ -85,7 +85,7 @@ function openSlots({ migrating, importing }: OpenSlots): string {
     .join('');
 }
 
-/** The hostname, which may be empty, and the values with their names, each after a comma. */
+/** The hostname, which may be empty, and the values with their names, each after a comma. Leaves out what the format cannot hold. */
 function values({ extensions, ports }: SavedNode): string {
   const named = [
     ['replica-priority', extensions.replicaPriority || ''],
@@ -98,7 +98,7 @@ function values({ extensions, ports }: SavedNode): string {
     ['nodename', extensions.nodename],
     ['shard-id', extensions.shardId],
   ] as const;
-  const present = named.filter(([, value]) => value !== '');
+  const present = named.filter(([, value]) => value !== '' && isPlainText(`${value}`));
   return `,${extensions.hostname}${present.map(([name, value]) => `,${name}=${value}`).join('')}`;
 }
 
@@ -110,7 +110,7 @@ function values({ extensions, ports }: SavedNode): string {
  */
 export function readNodesConf(text: string, usesTls: boolean): SavedState {
   const found = new Found(usesTls);
-  for (const { number, text: line } of contentLines(text)) {
+  for (const { number, text: line } of contentLines(withoutBrokenZones(text))) {
     // Only the address, with its host name and values, is case-sensitive.
     const words = plainWords(line).map((word) => (word.includes(':') ? word : word.toLowerCase()));
     try {
@@ -125,6 +125,17 @@ export function readNodesConf(text: string, usesTls: boolean): SavedState {
   const selves = found.nodes.filter(({ flags }) => flags & NodeFlag.myself);
   if (selves.length !== 1) throw new SyntaxError(`${selves.length} lines have the flag myself`);
   return found;
+}
+
+/** From the name of the zone to the next value that is always there, but never into another node's line. */
+const ZONE =
+  /,availability-zone=((?:(?!\n[0-9a-z]{40} ).)*?)(?=(?:,client-[\w-]+=[^,\s]*)*,(?:tls|tcp)-port=\d)/gs;
+
+/** Valkey, and versions up to 0.8.0, write a zone even if it has spaces or commas. The settings and the bus bring it back. */
+function withoutBrokenZones(text: string): string {
+  return text.replace(ZONE, (field, zone: string) =>
+    isPlainText(zone) || zone.includes(',shard-id=') ? field : '',
+  );
 }
 
 /** The state that the lines read so far describe. */
@@ -230,7 +241,8 @@ function readAddress(
     }
     named.set(name, value);
   }
-  if (!isPlainText(ip) || !isPlainText(hostname)) throw new SyntaxError('it has a wrong address');
+  if (!(isPlainText(ip) || isIPv6(ip)) || !isPlainText(hostname))
+    throw new SyntaxError('it has a wrong address');
   const first = portNumber(port);
   const value = (name: string) => named.get(name) ?? '';
   const portOf = (name: string, otherwise = 0) => Number(named.get(name) ?? otherwise);

@@ -187,7 +187,9 @@ const INVALID = 'Invalid AOF manifest file format';
 
 /** Parses a line. Returns the file, or an error message. */
 function readLine(line: string): AofFile | string {
-  const words = splitWords(latin1(line))?.map((word) =>
+  // Valkey, and versions up to 0.8.0, write a name with apostrophes without quotes.
+  const readable = line.replace(/(?<=^file )(?!'\S*' )[^\s"]*'[^\s"]*(?= seq )/, quoted);
+  const words = splitWords(latin1(readable))?.map((word) =>
     toLatin1(Uint8Array.from(word), 0, word.length),
   );
   if (words === undefined || words.length < 6 || words.length % 2 !== 0) return INVALID;
@@ -229,7 +231,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 /** A name as it is written in a line: in quotes if necessary. */
 function quoted(name: string): string {
-  if (/^[!#-[\]-~]+$/.test(name)) return name;
+  if (/^[!#-&(-[\]-~]+$/.test(name)) return name;
   const escaped = name.replace(
     /[^ !#-[\]-~]/g,
     (character) =>

@@ -16,7 +16,7 @@ import { Bus } from './bus.js';
 import { replicationPortOf } from './endpoint.js';
 import { LogicTime } from './logic-time.js';
 import { NodesFile } from './nodes-file.js';
-import { ownExtensions, ownPorts, settingsOf } from './own-settings.js';
+import { guardOwnTexts, ownExtensions, ownPorts, settingsOf } from './own-settings.js';
 import { SlotCleaner } from './slot-cleaner.js';
 
 const TICK_MS = 100;
@@ -102,6 +102,7 @@ export class ServerCluster {
     this.cleaner = new SlotCleaner(context, () => effects.areWritesPaused());
     this.file = new NodesFile(context, () => savedState(this.logic.state));
     this.logic = new Cluster(this.hostWith(effects));
+    guardOwnTexts(context.config, (message) => context.log.warning(message));
   }
 
   private hostWith(effects: ClusterEffects): ClusterHost {

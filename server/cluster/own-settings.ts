@@ -1,6 +1,9 @@
 /** What the settings of this server mean to the cluster. */
+
+import { isPlainText } from '../../cluster/format/texts.js';
 import type { Extensions, NodePorts } from '../../cluster/packet.js';
 import type { ClusterSettings } from '../../cluster/state.js';
+import type { Config } from '../config/config.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 
 /** Without `cluster-port`, the bus port is the client port plus this. */
@@ -38,6 +41,19 @@ export function ownPorts(values: ConfigValues, clientPorts: Omit<NodePorts, 'bus
     tls: values.clusterAnnounceTlsPort || clientPorts.tls,
     bus: values.clusterAnnounceBusPort || busPort(values, clientPorts),
   };
+}
+
+/** The texts in `ownExtensions` whose parameters accept more than nodes.conf can hold. */
+const FREE_TEXTS = ['availability-zone', 'cluster-announce-client-ipv6'] as const;
+
+/** Rejects a CONFIG SET of such a text. One in the configuration only gets a warning, because earlier versions stored it there. */
+export function guardOwnTexts(config: Config, warn: (message: string) => void): void {
+  for (const name of FREE_TEXTS) {
+    const reason = 'nodes.conf cannot hold spaces, or ASCII punctuation other than -./:_`';
+    const isFit = () => isPlainText(config.text(name));
+    if (!isFit()) warn(`Other nodes are not told this node's ${name}, because ${reason}.`);
+    config.onChange(name, () => (isFit() ? undefined : reason));
+  }
 }
 
 export function ownExtensions(values: ConfigValues): Extensions {

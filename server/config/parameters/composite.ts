@@ -12,7 +12,7 @@ import {
   type Setting,
   ULONG_MAX,
 } from './parameter.js';
-import { quoted } from './quoting.js';
+import { fileWord, quoted } from './quoting.js';
 import { bytesText, memory, notOneOf } from './types.js';
 
 /** Save a snapshot after `seconds`, if there were at least `changes` changes. */
@@ -24,6 +24,12 @@ export interface SavePoint {
 /** An empty text, as in `save ""`, is an empty list of words. */
 function withoutEmptyText(words: readonly string[]): readonly string[] {
   return words.length === 1 && words[0] === '' ? [] : words;
+}
+
+/** Writes words for a parameter that takes several. The loader splits a single argument again, so that is quoted twice. */
+function wordsLine(words: readonly string[]): string {
+  const line = words.map(fileWord).join(' ');
+  return words.length > 1 ? line : fileWord(line);
 }
 
 /** Reads an integer like C's strtoll(): allows a sign and leading zeros, and clamps to 64 bits. Null if it is none. */
@@ -61,7 +67,10 @@ export function savePoints(defaultValue: string): Parameter<readonly SavePoint[]
       }
       return { value, text: text(value) };
     },
-    lines: ({ text }) => [text === '' ? '""' : text],
+    // A number of changes that has wrapped around is negative, which `read` rejects.
+    lines: ({ value }) => [
+      text(value.map(({ seconds, changes }) => ({ seconds, changes: changes >>> 0 }))) || '""',
+    ],
   };
 }
 
@@ -230,7 +239,7 @@ export function addresses(defaultValue: string, max: number) {
       return { value, text: value.join(' ') };
     },
     // Valkey writes no line for the default either.
-    lines: ({ text }) => (text === defaultValue ? [] : [text === '' ? '""' : text]),
+    lines: ({ text, value }) => (text === defaultValue ? [] : [wordsLine(value)]),
   };
   return parameter;
 }
@@ -244,7 +253,7 @@ export function commandNames(): Parameter<readonly string[]> {
       const value = words.join(' ').toLowerCase().match(/\S+/g) ?? [];
       return { value, text: value.join(' ') };
     },
-    lines: ({ text }) => (text === '' ? [] : [quoted(text)]),
+    lines: ({ value }) => (value.length === 0 ? [] : [quoted(value.map(fileWord).join(' '))]),
   };
 }
 

@@ -23,7 +23,7 @@ const SUBNETS: Parameter<string> = {
   default: '',
   manyWords: true,
   read(words) {
-    const text = words.join(' ');
+    const text = words.join(' ').replace(/ +/g, ' ').trim();
     if (!text.split(/[, ]/).every((word) => word === '' || isSubnet(word))) {
       throw new InvalidSetting('argument must be a list of IP addresses or CIDR subnets');
     }

@@ -21,6 +21,11 @@ export function quoted(text: string): string {
   return `"${inside}"`;
 }
 
+/** Quotes a word unless it is printable ASCII without quotes and backslashes. @internal */
+export function fileWord(word: string): string {
+  return /^[!#-&(-[\]-~]+$/.test(word) ? word : quoted(word);
+}
+
 /**
  * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/split-words.ts.
  *
