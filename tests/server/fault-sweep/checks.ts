@@ -55,16 +55,17 @@ export function unrest(stage: Stage): string[] {
   return found.flat().map((text) => `unsettled: ${text}`);
 }
 
-/** Each shard has one primary, and after a migration each primary still has a replica. */
+/** After a migration, each shard has one primary, and that still has a replica. */
 export function splitShards(stage: Stage): string[] {
-  const primaries = stage.nodes.filter((node) => isPrimary(node) && node.engine.cluster !== null);
+  if (!('source' in stage.named)) return [];
+  const primaries = stage.nodes.filter(isPrimary);
   const shardOf = ({ engine }) => engine.cluster.state.myself.shardId;
   const hasReplica = ({ engine }) => stage.nodes.some((node) => primaryOf(node) === engine);
   return primaries.flatMap((node) => {
     const rival = primaries.find((one) => one !== node && shardOf(one) === shardOf(node));
     const name = stage.nameOf(node);
     if (rival) return `split: ${name} and ${stage.nameOf(rival)} are primaries of one shard`;
-    return 'source' in stage.named && !hasReplica(node) ? `alone: ${name} has no replica` : [];
+    return hasReplica(node) ? [] : `alone: ${name} has no replica`;
   });
 }
 
