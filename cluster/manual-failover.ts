@@ -4,6 +4,7 @@
  * The replica sends MFSTART. The primary pauses writes and reports its replication offset. When the replica has reached
  * it, an election follows at once. So no write is lost.
  */
+import { without } from '../datatypes/keyspace/slot-set.js';
 import { replacePrimary, resetElection } from './election.js';
 import { sendPing } from './gossip.js';
 import { type ClusterNode, nameOf } from './node.js';
@@ -64,7 +65,7 @@ export function receiveManualFailover(state: ClusterState, replica: ClusterNode)
   if (replica.contact.outbound?.isOpen) sendPing(state, replica.contact.outbound, 'ping');
 }
 
-/** Takes the offset that the replica must reach from the first packet of the paused primary. */
+/** Takes the offset that the replica must reach from the first packet of the paused primary whose slots it agrees with. */
 export function receivePausedOffset(
   { host, manualFailover, myself }: ClusterState,
   node: ClusterNode,
@@ -72,6 +73,8 @@ export function receivePausedOffset(
 ): void {
   if (manualFailover === null || myself.primary !== node || !sender.isPaused) return;
   if (manualFailover.primaryOffset !== null) return;
+  // The claim to an imported slot may need a higher epoch first. An election now would leave that slot behind.
+  if (without(sender.slots, node.slots).some((bits) => bits !== 0)) return;
   const { replicationOffset: offset } = sender;
   manualFailover.primaryOffset = offset;
   host.log('notice', `Received replication offset for paused primary manual failover: ${offset}`);

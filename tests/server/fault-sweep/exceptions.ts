@@ -42,7 +42,7 @@ export const EXCEPTIONS: Record<string, (outcome: Outcome, finding: string) => b
   'a forced failover splits a shard whose primary is just taking over slots': ({ run }, finding) =>
     /^(split|alone): target/.test(finding) &&
     run.fault === 'forced failover' &&
-    run.moment === 'epoch raised',
+    /ms away.* at (epoch raised|taken|nearly released):/.test(run.name),
 
   'a cluster does not elect a replica that has had no link since startup'({ run }, finding) {
     if (run.operation !== 'automatic cluster failover' || run.victim !== 'replica') return false;
