@@ -13,7 +13,7 @@ import { SystemDisk } from '../../persistence/system-disk.js';
 import { isComment, presentText, trimmed } from '../../persistence/text-file.js';
 import type { ConfigurationLine } from '../../replication/sentinel/configuration.js';
 import type { Config } from './config.js';
-import { quoted, splitWords } from './parameters/quoting.js';
+import { fileWord, quoted, splitWords } from './parameters/quoting.js';
 import { parameterNamed } from './parameters/table.js';
 
 /** In a line of more characters than this, only the name is parsed. */
@@ -27,8 +27,6 @@ const KEPT = ['include', 'rename-command', ...SHARD_DIRECTIVES];
 /** A `bundle` line is rewritten as a `loadmodule` line for each of its modules. */
 const MODULE_DIRECTIVES = ['loadmodule', 'bundle'];
 const ACL_DIRECTIVES = ['role', 'user'];
-/** Words that need no quotation marks: printable ASCII without quotes and backslashes. */
-const PLAIN = /^[!#-&(-[\]-~]+$/;
 
 export interface RewriteOptions {
   /** The `role` and `user` lines. When left out, they stay as they are. */
@@ -74,16 +72,11 @@ export function rewrittenText(
   }
   for (const line of sentinel) {
     const values = line.values.map((value, i) =>
-      i >= line.quotedFrom || !PLAIN.test(value) || isComment(value) ? quoted(value) : value,
+      i >= line.quotedFrom || isComment(value) ? quoted(value) : fileWord(value),
     );
     file.put(`sentinel ${line.option}`, values.join(' '), !line.isOptional);
   }
   return file.finish();
-}
-
-/** A name, pattern or path may hold quotes, which `splitWords` would take for syntax. */
-function fileWord(word: string): string {
-  return PLAIN.test(word) ? word : quoted(word);
 }
 
 /**
