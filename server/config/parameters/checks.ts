@@ -33,6 +33,7 @@ export function titleTemplate(template: string): string | undefined {
 export function fileName(parameter: string, kind = 'filename') {
   return (name: string): string | undefined => {
     if (name === '') return `${parameter} can't be empty`;
+    if (name.includes('\0')) return `${parameter} can't contain a NUL byte`;
     if (/[/\\]/.test(name)) return `${parameter} can't be a path, just a ${kind}`;
     return undefined;
   };

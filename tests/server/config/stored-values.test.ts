@@ -76,3 +76,11 @@ t.test(
     }
   },
 );
+
+t.test('a file name with a NUL byte, which no startup could open, is rejected', async (t) => {
+  for (const name of ['appenddirname', 'appendfilename', 'dbfilename']) {
+    t.throws(() => new Config().override(name, 'a\0b'), {
+      message: `${name} can't contain a NUL byte`,
+    });
+  }
+});
