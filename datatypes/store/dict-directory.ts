@@ -40,6 +40,7 @@ import {
   eachElement,
   endOf,
   fits,
+  holds,
   homeOf,
   initialize,
   isSparse,
@@ -71,15 +72,18 @@ const MIN_DIRECTORY_ENTRIES = 2 ** 12;
 const ELEMENTS_PER_ENTRY = 128;
 /** The same during a load. The first elements of a large table have similar hashes if it was saved with our `hash-seed`. */
 const MIN_LOADED_ENTRIES = 2 ** 18;
-/** The share of slots that `reserve` plans to fill. */
-const RESERVED_FILL = 0.75;
+/**
+ * A reserved table must not be larger than one that has grown, or data would need more memory after a load. A segment
+ * splits when it is five sixths full, but some fill sooner than others: only at this average have nearly all of them split.
+ */
+const SPLIT_FILL = 0.88;
 
 /** The next size of a small segment. To double it would leave most of it empty, in each of millions of small tables. */
 const grownBytes = (bytes: number) => Math.min(blockBytesFor(bytes * 1.25), SPLIT_SEGMENT_BYTES);
 
 function depthFor(count: number): number {
   let depth = 0;
-  while (count > SPLIT_SLOTS * RESERVED_FILL * 2 ** depth) depth++;
+  while (count > SPLIT_SLOTS * SPLIT_FILL * 2 ** depth) depth++;
   return depth;
 }
 
@@ -248,7 +252,8 @@ export class DictDirectory {
     const depth = depthFor(count);
     if (depth === 0) {
       let bytes = MIN_SEGMENT_BYTES;
-      while (count > slotsIn(bytes) * RESERVED_FILL) bytes = grownBytes(bytes);
+      while (bytes < SPLIT_SEGMENT_BYTES && !holds(slotsIn(bytes), count))
+        bytes = grownBytes(bytes);
       this.state[this.at + ROOT] = this.newSegment(bytes, 0);
       return;
     }

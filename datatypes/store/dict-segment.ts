@@ -63,6 +63,9 @@ export const homeIn = homeWord;
 export const isTooFull = (words: Int32Array, base: number) =>
   (words[base + COUNT]! + 1) * 6 >= (words[base + SHAPE]! >>> SLOTS_SHIFT) * 5;
 
+/** Whether a segment of so many slots takes `count` elements before `isTooFull` makes it grow. */
+export const holds = (slots: number, count: number) => count * 6 < slots * 5;
+
 /** Whether a segment is so empty that it should shrink. */
 export const isSparse = (words: Int32Array, base: number) =>
   words[base + COUNT]! * 8 < words[base + SHAPE]! >>> SLOTS_SHIFT;
