@@ -6,7 +6,7 @@
  *   table   from word 1: references to the blocks
  *   block   word 1: length; from byte 8: contents
  *
- * Copies and snapshots share blocks, which are copied on write.
+ * Snapshots share blocks, which are copied on write.
  */
 
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
@@ -135,6 +135,12 @@ export abstract class BlockValue extends Collection {
     this.setWord(copy.head, Head.count, blockCount);
     this.setDouble(copy.head, Head.memory, this.double(this.head, Head.memory));
     return copy;
+  }
+
+  /** @internal */
+  override copySharedBlocks(): void {
+    const { arena, blockCount, refs } = this;
+    for (let i = 0; i < blockCount; i++) refs[i] = arena.unshare(this.refOf(i));
   }
 
   *relocate(): Generator<void> {

@@ -10,7 +10,7 @@ import { copyBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
 import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
 import { expiredBefore } from '../clock.js';
 import { NONE, type Ref } from '../store/arena.js';
-import { isCollection } from '../store/collection.js';
+import { filled, isCollection } from '../store/collection.js';
 import { Dict } from '../store/dict.js';
 import { embeddedOrRaw, stringEncoding } from '../store/encodings/string-encoding.js';
 import type { Entries } from '../store/entries.js';
@@ -115,22 +115,23 @@ export class Database {
   withKey(key: Uint8Array, ref: Ref, expireAtMs: number): Ref {
     const isString = this.entries.type(ref) === Type.string;
     const next = isString
-      ? this.stringWithKey(key, ref, expireAtMs)
+      ? this.stringWithKey(key, ref, expireAtMs, true)
       : this.collectionWithKey(key, ref, expireAtMs);
     this.copyFarExpiry(ref, next, expireAtMs);
     return next;
   }
 
-  private stringWithKey(key: Uint8Array, ref: Ref, expireAtMs: number): Ref {
-    const { entries, keyspace } = this;
+  private stringWithKey(key: Uint8Array, ref: Ref, expireAtMs: number, shares: boolean): Ref {
+    const { entries } = this;
     const type = Type.string;
     const access = entries.access(ref);
     const old = entries.view(ref, new ValueView());
     let encoding = entries.encoding(ref);
-    if (entries.hasExternalValue(ref)) {
-      keyspace.retainValue(ref);
+    if (shares && entries.hasExternalValue(ref)) {
       const shape: EntryShape = { type, encoding, expireAtMs, access };
-      return entries.createExternal(key, 0, key.length, shape, old.block, old.length);
+      const next = entries.createExternal(key, 0, key.length, shape, old.block, old.length);
+      this.keyspace.retainValue(ref);
+      return next;
     }
     // In Valkey a longer key or an expire time may leave too little room for an embedded string.
     if (encoding === Encoding.embstr) {
@@ -159,16 +160,23 @@ export class Database {
     return next;
   }
 
-  /** As `withKey`, but later changes of one value do not affect the other. For COPY. */
+  /** As `withKey`, but the two entries share no block. For COPY. */
   copyWithKey(key: Uint8Array, ref: Ref, expireAtMs: number): Ref {
     const { entries, keyspace } = this;
+    if (entries.type(ref) === Type.string) {
+      const next = this.stringWithKey(key, ref, expireAtMs, false);
+      this.copyFarExpiry(ref, next, expireAtMs);
+      return next;
+    }
     const next = this.withKey(key, ref, expireAtMs);
-    if (!isCollection(entries.encoding(ref))) return next;
+    if (!entries.hasExternalValue(next)) return next;
     const shared = entries.value(next);
     try {
-      const copy = keyspace.collections.peek(entries.type(ref), shared).duplicate();
-      entries.setValue(next, copy.head);
-      entries.setHasVolatileFields(next, copy.hasVolatileFields);
+      if (isCollection(entries.encoding(ref))) {
+        const copy = keyspace.collections.peek(entries.type(ref), shared).duplicate();
+        entries.setValue(next, filled(copy, () => copy.copySharedBlocks?.()).head);
+        entries.setHasVolatileFields(next, copy.hasVolatileFields);
+      } else entries.setValue(next, keyspace.arena.clone(shared));
     } catch (error) {
       keyspace.arena.release(next);
       throw error;

@@ -1,7 +1,7 @@
 /**
  * One path of a path hash, with its fields: a block of the arena.
  *
- *   word 0   reference count (the arena's): copies and snapshots share a path until one of them changes it
+ *   word 0   reference count (the arena's): snapshots share a path until it changes
  *   word 1   its fields: a listpack of names and values in the order of insertion, or the head of a `FieldTable`
  *   word 2   1 if they are a table
  *   word 3   length of the path; then the path
@@ -51,15 +51,14 @@ export class StoredPath extends NamedBlock {
   /** Turns to a new path with the same name and fields. */
   createCopy(): this {
     const { isTable, name } = this;
-    const fields = isTable ? this.table.duplicate().head : this.fields;
+    const fields = isTable ? this.table.duplicate().head : this.arena.clone(this.fields);
     try {
       this.create(name, 0, name.length);
     } catch (error) {
       if (isTable) this.tableView.open(fields).free();
+      else this.arena.release(fields);
       throw error;
     }
-    // A listpack with several owners is copied when it changes.
-    if (!isTable) this.arena.retain(fields);
     this.fields = fields;
     this.words[this.at + IS_TABLE] = Number(isTable);
     return this;

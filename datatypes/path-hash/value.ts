@@ -1,8 +1,8 @@
 /**
  * A path hash: paths, which are any bytes, in their order, each with a hash of its own (path.ts).
  *
- * The head has the index of the paths, and the number of fields in all of them. A copy has an index of its own but
- * shares the paths, and a path is copied before it changes. So COPY and a snapshot take O(paths).
+ * The head has the index of the paths, and the number of fields in all of them. A duplicate has an index of its own but
+ * shares the paths, and a path is copied before it changes. So a snapshot takes O(paths).
  *
  * Valkey has a radix tree. In a sorted index, too, the paths with a prefix are neighbours, and each stored prefix of a
  * query is found by a binary search.
@@ -184,6 +184,12 @@ export class PathHash extends Collection {
       copy.paths.shareAll(this.paths);
       copy.countFields(this.size);
     });
+  }
+
+  /** @internal */
+  override copySharedBlocks(): void {
+    const { paths, place } = this;
+    for (let more = paths.toFirst(place); more; more = paths.next(place)) this.unshared();
   }
 
   bytes(samples: number): number {

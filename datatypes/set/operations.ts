@@ -65,7 +65,7 @@ const sinterstore = command(
       integers ? Encoding.intset : Encoding.listpack,
       smallest.size,
     );
-    intersect(sets, addTo(result));
+    intersect(sets, addTo(result, true));
     const { setMaxIntsetEntries } = call.keyspace.settings;
     if (!integers && result.size <= setMaxIntsetEntries && result.hasOnlyIntegers()) {
       result.convert(Encoding.intset);
@@ -224,10 +224,15 @@ function inAll(
   return true;
 }
 
-/** A visitor that adds each member to `result`. */
-function addTo(result: SetValue): MemberVisitor {
+/** A visitor that adds each member to `result`. Only a result that is not stored may share the members' blocks. */
+function addTo(result: SetValue, stored: boolean): MemberVisitor {
   return (bytes, start, end, block, hash) => {
-    result.add(bytes, start, end, block, hash);
+    try {
+      result.add(bytes, start, end, stored ? NONE : block, hash);
+    } catch (error) {
+      result.drop();
+      throw error;
+    }
   };
 }
 
@@ -268,7 +273,7 @@ function union(call: Call, sets: readonly (SetValue | null)[], stored: boolean):
   const result = isLarge
     ? resultOf(call).begin(Encoding.hashtable, least)
     : beginResult(call, sets, stored, least);
-  for (const set of sets) set?.forEach(addTo(result));
+  for (const set of sets) set?.forEach(addTo(result, stored));
   return result;
 }
 
@@ -285,10 +290,10 @@ function difference(call: Call, sets: readonly (SetValue | null)[], stored: bool
   const removals = others.reduce((sum, set) => sum + set.size, first.size);
   if (lookups <= removals) {
     const largestFirst = bySize(others).reverse();
-    first.forEachCompared(largestFirst, false, addTo(result));
+    first.forEachCompared(largestFirst, false, addTo(result, stored));
     return result;
   }
-  first.forEach(addTo(result));
+  first.forEach(addTo(result, stored));
   for (const set of others) {
     if (result.size === 0) break;
     set.forEach((bytes, start, end, _block, hash) => {

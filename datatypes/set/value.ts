@@ -140,7 +140,8 @@ export class SetValue {
   /**
    * Adds a member. Returns false when it exists.
    *
-   * @param block - The member's block in another table, if any, which the two tables then share.
+   * @param block - The member's block in another table, if any, which the two tables then share. At most one of them
+   * may remain stored.
    */
   add(
     bytes: Uint8Array,

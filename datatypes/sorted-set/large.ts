@@ -5,7 +5,7 @@
  * while the result of ZUNION and the like is built: the methods with `Dict` in their names change only the Dict, and
  * `buildTree` then sorts its members.
  *
- * Sets and snapshots may share an element, so `rescore` replaces one that has several owners.
+ * Snapshots and unsent replies may share an element, so `rescore` replaces one that has several owners.
  *
  * The state is that of the Dict, a word with the memory of the elements in units of 16 bytes, and that of the tree.
  */
@@ -178,23 +178,16 @@ export class LargeSortedSet extends Collection implements SortedSet {
     }
   }
 
-  /** Fills an empty set with `count` members of `other` from `rank` on. The two share those elements. @internal */
-  shareRange(other: LargeSortedSet, rank: number, count: number): void {
-    const { arena, dict } = this;
-    const share = (element: Ref, hash: number): void => {
-      dict.insert(hash, element);
-      arena.retain(element);
-      this.addElementBytes(arena.capacity(element));
-    };
+  /** Fills an empty set with `count` members of `other` from `rank` on. @internal */
+  copyRange(other: LargeSortedSet, rank: number, count: number): void {
+    const { dict, elements } = this;
     this.reserve(count);
-    // Only the Dict knows the hashes, and only the tree knows the ranks.
-    const isAll = count === other.size;
-    if (isAll) other.dict.forEach(share);
     const refs = fewNumbers(Uint32Array, count);
     let i = 0;
-    other.tree.walk(rank, count, false, (element) => {
-      if (!isAll) share(element, dict.hashOf(element));
-      refs[i++] = element;
+    other.tree.walk(rank, count, false, (element, score) => {
+      const start = elements.start(element);
+      this.foundHash = dict.hashOf(element);
+      refs[i++] = this.addToDict(elements.page(element), start, elements.end(element), score);
     });
     this.tree.appendAll(refs);
   }
@@ -292,7 +285,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
       this.tree.rescore(this.elements.score(this.found), this.found, score);
       return;
     }
-    // A snapshot or another set shares the element, so a new one replaces it.
+    // A snapshot or a reply shares the element, so a new one replaces it.
     const { found, foundHash } = this;
     this.found = this.createElement(bytes, start, end, score);
     this.tree.remove(this.elements.score(found), found);
@@ -382,7 +375,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
     const relocateElement = (element: Ref): Ref => {
       const hash = dict.hashOf(element);
       dict.relocateSegment(hash, element);
-      const next = arena.relocate(element, true);
+      const next = arena.relocate(element);
       if (next === element) return element;
       dict.replace(hash, element, next);
       arena.release(element);
@@ -396,7 +389,7 @@ export class LargeSortedSet extends Collection implements SortedSet {
 
   duplicate(): LargeSortedSet {
     return filled(new LargeSortedSet(this.memory).create(), (copy) =>
-      copy.shareRange(this, 0, this.size),
+      copy.copyRange(this, 0, this.size),
     );
   }
 

@@ -151,7 +151,7 @@ export function copyToLarge(
   count = set.size,
 ): LargeSortedSet {
   return newLargeSet(keyspace, (large) => {
-    if (set instanceof LargeSortedSet) return large.shareRange(set, rank, count);
+    if (set instanceof LargeSortedSet) return large.copyRange(set, rank, count);
     set.walk(rank, count, false, (bytes, start, end, score) => {
       if (Number.isNaN(large.find(bytes, start, end))) large.insert(bytes, start, end, score);
     });

@@ -7,7 +7,8 @@
  *
  * The first word of every live block is its reference count; that of a free one is not positive. `allocate` sets it to
  * one; `retain` and `release` count further owners, for example a reply that is being written, or a snapshot. At zero
- * the block is free. Only a block with a single owner may be changed in place.
+ * the block is free. Only a block with a single owner may be changed in place. Stored values never share a block with
+ * each other: a load would give each its own, and data that fitted in `maxmemory` would no longer fit.
  *
  * A page holds blocks of one size class, and has its own list of free blocks and count of live ones. So a page whose
  * last block is released can be given back whole, or be used for another class next. A block above the largest class
@@ -438,31 +439,41 @@ export class Arena extends ArenaMemory {
    * @param unshares - Whether to copy a block with several owners too. Each owner then gets its own copy.
    */
   relocate(ref: Ref, unshares = false): Ref {
-    const page = ref >>> 16;
-    if (this.pageState[page] !== PageState.emptying) return ref;
-    const from = this.words[page]!;
-    const start = (ref & 0xffff) << 2;
-    if (from[start] !== 1 && !unshares) {
+    if (this.pageState[ref >>> 16] !== PageState.emptying) return ref;
+    if (this.references(ref) !== 1 && !unshares) {
       this.relocations.held++;
       return ref;
     }
+    try {
+      const next = this.clone(ref);
+      this.relocations.moved++;
+      return next;
+    } catch (error) {
+      if (!(error instanceof OutOfMemoryError)) throw error;
+      return ref;
+    }
+  }
+
+  /** Returns a new block with the same size and contents. @throws {OutOfMemoryError} @internal */
+  clone(ref: Ref): Ref {
     const bytes = this.capacity(ref);
-    const next = this.allocateIfPossible(bytes);
-    if (next === NONE) return ref;
+    const next = this.allocate(bytes);
+    const start = (ref & 0xffff) << 4;
     const at = ((next & 0xffff) << 4) + BLOCK_HEADER_BYTES;
-    const first = (start << 2) + BLOCK_HEADER_BYTES;
-    copyBytes(this.bytes[page]!, first, (start << 2) + bytes, this.bytes[next >>> 16]!, at);
-    this.relocations.moved++;
+    const from = this.bytes[ref >>> 16]!;
+    copyBytes(from, start + BLOCK_HEADER_BYTES, start + bytes, this.bytes[next >>> 16]!, at);
     return next;
   }
 
-  private allocateIfPossible(bytes: number): Ref {
-    try {
-      return this.allocate(bytes);
-    } catch (error) {
-      if (!(error instanceof OutOfMemoryError)) throw error;
-      return NONE;
-    }
+  /**
+   * Exchanges the caller's reference to a block for one to a clone, if the block has other owners. The block must not
+   * refer to other blocks. @throws {OutOfMemoryError} @internal
+   */
+  unshare(ref: Ref): Ref {
+    if (this.references(ref) === 1) return ref;
+    const next = this.clone(ref);
+    this.release(ref);
+    return next;
   }
 
   /** Relocates the block of `refs[index]`, and updates that reference. */

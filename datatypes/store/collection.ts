@@ -86,8 +86,13 @@ export abstract class Collection {
    * @param count - How many elements of a table one step looks at.
    */
   abstract relocate(count: number): Iterator<void>;
-  /** Returns a view of an independent copy. */
+  /** Returns a view of an independent copy. It may share blocks with the original until one of the two changes. */
   abstract duplicate(): Collection;
+  /**
+   * Gives a new duplicate its own copy of each block that it shares, before it is stored under a key. If memory runs
+   * out, the duplicate can still be freed. Optional, as a module may bundle this class from an older release. @internal
+   */
+  copySharedBlocks?(): void;
   /** Bytes in use besides the head, estimated from `samples` elements; 0 looks at all of them. */
   abstract bytes(samples: number): number;
 }

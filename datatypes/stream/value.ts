@@ -1,7 +1,7 @@
 /**
  * A stream: nodes of packed entries in the order of their IDs, and the consumer groups.
  *
- * The blocks of the nodes may be shared with a copy of the stream, so a node is copied before it changes.
+ * The blocks of the nodes may be shared with a snapshot's duplicate, so a node is copied before it changes.
  *
  * The head's state:
  *
@@ -322,6 +322,14 @@ export class Stream extends Collection {
       copy.entriesAdded = this.entriesAdded;
       copy.groups.copyFrom(this.groups);
     });
+  }
+
+  /** @internal */
+  override copySharedBlocks(): void {
+    const { nodes, arena, place } = this;
+    for (let more = nodes.toFirst(place); more; more = nodes.next(place)) {
+      nodes.setWord(place, 0, arena.unshare(nodes.word(place, 0)));
+    }
   }
 
   bytes(samples: number): number {

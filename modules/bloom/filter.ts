@@ -243,6 +243,11 @@ export class BloomFilter extends Collection implements BloomProperties {
     return this.copy(0);
   }
 
+  override copySharedBlocks(): void {
+    const { arena, at, words } = this;
+    for (const i of this.indexes) words[at + Head.filters + i] = arena.unshare(this.blockOf(i));
+  }
+
   /** A duplicate that INFO does not count. */
   freeze(): BloomFilter {
     return this.copy(Flag.frozen);
@@ -326,12 +331,7 @@ export class BloomFilter extends Collection implements BloomProperties {
 
   private ownLastBlock(): Ref {
     const last = this.filterCount - 1;
-    const shared = this.blockOf(last);
-    if (this.arena.references(shared) === 1) return shared;
-    const bitmap = this.bitmapOf(last);
-    const block = this.allocateFilter(bitmap.length, this.capacityOf(last), this.itemsOf(last));
-    this.bytesOf(block).set(bitmap, bitmapStart(block));
-    this.arena.release(shared);
+    const block = this.arena.unshare(this.blockOf(last));
     this.words[this.at + Head.filters + last] = block;
     return block;
   }

@@ -60,6 +60,7 @@ const REQUESTS: readonly Words[] = [
   ['SMOVE', 'set', 'new', long('a')],
   ['SUNIONSTORE', 'list', 'set', 'numbers'],
   ['SINTERSTORE', 'set', 'set', 'set'],
+  ['SDIFFSTORE', 'new', 'set', 'numbers'],
   ['ZADD', 'zset', 5, long('a')],
   ['ZADD', 'zset', 5, long('x'), 3, 'c', 4, long('y')],
   ['ZINCRBY', 'zset', 7, long('a')],

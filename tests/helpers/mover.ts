@@ -19,8 +19,8 @@ function fillReleased(arena: Arena): void {
   };
 }
 
-/** Returns a function that moves some blocks at each call. Commands may run between the calls. */
-export function moverOf({ context: { arena, config, keyspace } }: Server): () => void {
+/** Returns a function that moves some blocks, and tells whether a pass has ended. Commands may run between its calls. */
+export function moverOf({ context: { arena, config, keyspace } }: Server): () => boolean {
   fillReleased(arena);
   // Select all pages but those that consist of a single large block.
   arena.sparsePages = function* () {
@@ -44,6 +44,8 @@ export function moverOf({ context: { arena, config, keyspace } }: Server): () =>
       const task = next;
       next = null;
       task?.();
+      if (next === null) return true;
     }
+    return false;
   };
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import type { Random } from '../../datatypes/random.js';
 import { runSize } from '../helpers/long-run.js';
+import { memoryGrowthOf } from '../helpers/memory-growth.js';
 import { type Json, randomJson } from '../helpers/module-requests.js';
 import { startWithModules } from '../helpers/modules.js';
 import { moverOf } from '../helpers/mover.js';
@@ -141,7 +142,8 @@ t.test('documents of any size equal their model', async (t) => {
     }
   }
   t.ok(largest > 32 * 1024, 'some documents had several blocks');
-  await call('DEBUG', 'RELOAD');
+  while (!move());
+  t.strictSame(await memoryGrowthOf(server), []);
   for (const key of keys) await check(key, ['DEBUG RELOAD']);
   await call('FLUSHALL', 'SYNC');
   server.engine.context.keyspace.lazyFree.drain();

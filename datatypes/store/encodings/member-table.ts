@@ -1,8 +1,8 @@
 /**
  * A large set: a Dict of its members, each an arena block with its reference count, its length and its bytes.
  *
- * Members never change, so sets share their blocks: a union or a copy of large sets refers to the same ones. Callers
- * that know a member's hash can pass it, which saves working it out again.
+ * Members never change, so a temporary set, such as a union for a reply, can share their blocks. Callers that know a
+ * member's hash can pass it, which saves working it out again.
  */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
 import { copyLong } from '../../../protocol/bytes/native-copy.js';
@@ -184,8 +184,7 @@ export class MemberTable extends Collection {
     return filled(new MemberTable(this.memory).create(), (copy) => {
       copy.reserve(this.size);
       this.members.forEach((block, hash) => {
-        this.arena.retain(block);
-        copy.insert(hash, block);
+        copy.insert(hash, this.arena.clone(block));
       });
     });
   }

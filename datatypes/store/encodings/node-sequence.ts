@@ -464,6 +464,17 @@ export class NodeSequence {
     this.forgetPath();
   }
 
+  /** Replaces every block that another sequence shares, those of the nodes included. */
+  copySharedBlocks(): void {
+    for (let place = 0; place < this.size; place++) {
+      this.seek(place);
+      this.ownPath();
+      const leaf = this.path[0]!;
+      const [words, at] = [this.wordsOf(leaf), entryIn(leaf, this.taken[0]!)];
+      words[at] = this.arena.unshare(words[at]! >>> 0);
+    }
+  }
+
   /**
    * Frees the last leaf with the blocks of its nodes, or the last blocks that are shared. True when nothing is left.
    * Once begun, no other method may be called.

@@ -6,7 +6,7 @@
  * join nothing. A list keeps the limits that were configured when it was made.
  *
  * Inner nodes are compressed: those with at least `depth` nodes on each side. `applyCompression` updates that after
- * each change. A copy shares the blocks of its original until one of the two changes.
+ * each change. A snapshot's duplicate shares the blocks of its original until one of the two changes.
  *
  * Cost: changes O(bytes of a node); the rest as in `NodeSequence`.
  * Source: Sanfilippo and Stancliff's quicklist, observed by DUMP.
@@ -105,6 +105,11 @@ export class Quicklist extends Collection {
     copy.setLimits(this.limit, this.depth);
     copy.nodes.copyFrom(this.nodes);
     return copy;
+  }
+
+  /** @internal */
+  override copySharedBlocks(): void {
+    this.nodes.copySharedBlocks();
   }
 
   /** Estimated from the first nodes that have `samples` elements together. */

@@ -285,7 +285,8 @@ export abstract class RecordList {
     for (let i = 0; i < chunkCount; i++) {
       const from = source.chunkAt(i);
       const count = this.countOf(from);
-      const chunk = this.copyOf(from, count);
+      // With its spare room, or the copy would need more memory after a load.
+      const chunk = arena.clone(from);
       this.addChunk(i, chunk);
       this.addToTotal(count);
       const words = arena.words[chunk >>> 16]!;

@@ -300,6 +300,7 @@ export class JsonSession implements ModuleState {
     const root = editor.rewrite(old);
     const grows = blocks.bytesBelow(root) > blocks.bytesBelow(old);
     if (grows && blocks.bytesBelow(root) > MAX_DOCUMENT_BYTES && !call.mustObey) throw TOO_LARGE;
+    this.workspace.transaction.copyRepeated(root);
     if (editor.count > MAX_SINGLE_EFFECTS)
       this.noted(call)?.set(call.bytes(i), ROOT_IN_PLACE, root);
     else this.noted(call)?.change(call.bytes(i), '$', old, editor.planned);

@@ -9,8 +9,8 @@
  *
  * A weight is the memory of a block and all below it, in granules of 16 bytes.
  *
- * The contents of a block never change. Blocks are shared by reference counts: between a document and its copy, a
- * snapshot, or another place in the same document.
+ * The contents of a block never change. Blocks are shared by reference counts: between a document and its snapshots,
+ * and while a command runs.
  */
 import type { HeapGuard } from '../../../datatypes/heap.js';
 import type { HashFunction } from '../../../datatypes/store/hash-function.js';
@@ -26,6 +26,7 @@ import {
   type Node,
   nameHash,
   nodeEnd,
+  writeUint32,
 } from './nodes.js';
 
 const FLAGS = 1;
@@ -84,6 +85,44 @@ export class Blocks {
         this.freeAlone(block);
       }
     }
+  }
+
+  /** Returns a copy of a directory and of all below it. The copy shares no block. */
+  copyTree(original: Ref): Ref {
+    const root = this.copyAlone(original);
+    const exchange = (shared: Ref): Ref => {
+      const own = this.copyAlone(shared);
+      this.arena.release(shared);
+      return own;
+    };
+    try {
+      for (const pending = [root]; pending.length > 0; ) {
+        const directory = pending.pop() as Ref;
+        for (let i = 0; i < this.segmentCount(directory); i++) {
+          const segment = exchange(this.segmentAt(directory, i));
+          this.wordsOf(directory)[firstWord(directory) + Directory.entries + ENTRY_WORDS * i] =
+            segment;
+          for (const child of this.largeChildren(segment)) {
+            writeUint32(child.bytes, child.at + 1, exchange(directoryOf(child)));
+            pending.push(directoryOf(child));
+          }
+        }
+      }
+    } catch (error) {
+      this.release([root]);
+      throw error;
+    }
+    return root;
+  }
+
+  /** Copies a block, and adds an owner to those that it refers to. */
+  private copyAlone(block: Ref): Ref {
+    const copy = this.arena.clone(block);
+    this.usedBytes += this.arena.capacity(copy);
+    const below: Ref[] = [];
+    this.listReferences(copy, below);
+    for (const one of below) this.arena.retain(one);
+    return copy;
   }
 
   /** Adds the blocks that a directory or segment refers to. */

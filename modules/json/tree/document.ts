@@ -1,6 +1,6 @@
 /**
  * A JSON document: one block with a byte of flags and the root's node. A duplicate shares the blocks of large
- * containers, so COPY and snapshots take little time whatever the size.
+ * containers, so a snapshot takes little time whatever the size.
  */
 import { copyBytes } from '../../../protocol/bytes/byte-views.js';
 import { Collection, type Keyspace, type Ref } from '../../module.js';
@@ -73,6 +73,14 @@ export class JsonDocument extends Collection {
 
   duplicate(): JsonDocument {
     return new JsonDocument(this.keyspace).fill(this.root);
+  }
+
+  override copySharedBlocks(): void {
+    const { root } = this;
+    if (!isLarge(root)) return;
+    const shared = directoryOf(root);
+    writeUint32(root.bytes, root.at + 1, this.blocks.copyTree(shared));
+    this.arena.release(shared);
   }
 
   freeze(): JsonDocument {

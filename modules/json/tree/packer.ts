@@ -32,9 +32,34 @@ export class TreeTransaction {
   readonly replaced: Ref[] = [];
   /** Blocks that lose an owner, with all below them. */
   readonly dropped: Ref[] = [];
+  /** The directories that `copyRepeated` has made, which own all below them. */
+  private readonly copies: Ref[] = [];
 
   constructor(blocks: Blocks) {
     this.blocks = blocks;
+  }
+
+  /** A path with many matches puts one value in many places. Gives each place below the new `root` its own blocks. */
+  copyRepeated(root: Node): void {
+    const { blocks, retained } = this;
+    if (!isLarge(root) || retained.length < 2 || new Set(retained).size === retained.length) return;
+    const [created, seen] = [new Set(this.created), new Set<Ref>()];
+    for (const pending = [root]; pending.length > 0; ) {
+      const node = pending.pop() as Node;
+      const directory = directoryOf(node);
+      if (seen.has(directory)) {
+        const copy = blocks.copyTree(directory);
+        this.copies.push(copy);
+        this.dropped.push(directory);
+        writeUint32(node.bytes, node.at + 1, copy);
+        continue;
+      }
+      seen.add(directory);
+      for (let i = 0; created.has(directory) && i < blocks.segmentCount(directory); i++) {
+        const segment = blocks.segmentAt(directory, i);
+        if (created.has(segment)) pending.push(...blocks.largeChildren(segment));
+      }
+    }
   }
 
   commit(): void {
@@ -48,6 +73,7 @@ export class TreeTransaction {
   /** Has no effect after `commit`. */
   abort(): void {
     for (const block of this.created) this.blocks.freeAlone(block);
+    this.blocks.release(this.copies);
     this.forget();
   }
 
@@ -57,6 +83,7 @@ export class TreeTransaction {
     if (this.retained.length > 0) this.retained.length = 0;
     if (this.replaced.length > 0) this.replaced.length = 0;
     if (this.dropped.length > 0) this.dropped.length = 0;
+    if (this.copies.length > 0) this.copies.length = 0;
   }
 }
 

@@ -130,21 +130,3 @@ t.test('a path hash is moved in steps while it is copied and changed', async (t)
   }
   t.ok(relocations.moved > 500, `${relocations.moved} blocks were moved`);
 });
-
-t.test('members that two sorted sets share are moved too', async (t) => {
-  let membersOf = null;
-  const { relocations, sliceAfter } = await startPass(t, async (call) => {
-    await call(
-      'EVAL',
-      "for i = 1, 20000 do server.call('ZADD', 'a', i % 20, ('v'):rep(999) .. i) end",
-      0,
-    );
-    await call('ZREMRANGEBYSCORE', 'a', 1, 20);
-    await call('ZRANGESTORE', 'b', 'a', 0, -1);
-    membersOf = async (key) => (await call('ZRANGE', key, 0, -1)).join();
-  });
-  const members = await membersOf('a');
-  while (sliceAfter(1) > 0);
-  t.strictSame([relocations.held, relocations.moved > 1000], [0, true]);
-  t.strictSame([await membersOf('a'), await membersOf('b')], [members, members]);
-});
