@@ -71,6 +71,14 @@ export interface LoadListener {
   noChecksum(): void;
 }
 
+/** Looks at a file that is being checked. @internal */
+export interface LoadInspector {
+  /** @param offset - Where the field ends. */
+  auxField(name: Uint8Array, value: Uint8Array, offset: number): void;
+  /** With this, each key is deleted once it is loaded. Returns false if the key has occurred before. */
+  passKey?: (database: Database, ref: Ref) => boolean;
+}
+
 export interface LoadOptions {
   readonly keyspace: Keyspace;
   /** Where the keys go. Default: the databases of the keyspace. */
@@ -78,6 +86,8 @@ export interface LoadOptions {
   /** Gets the auxiliary sections of modules, to be loaded later. Default: they are loaded at once. */
   readonly auxiliaryLoads?: AuxiliaryLoad[];
   readonly listener: LoadListener;
+  /** @internal */
+  readonly inspector?: LoadInspector | undefined;
   /** See `canReadRdbVersion`. */
   readonly relaxed: boolean;
   /** Whether a wrong checksum is an error. */
@@ -420,6 +430,7 @@ export class RdbLoader {
     const name = reader.string();
     const value = reader.string();
     if (name === null || value === null) return;
+    this.options.inspector?.auxField(name, value, this.offset + reader.at);
     this.options.listener.auxField(toLatin1(name, 0, name.length), value);
   }
 
@@ -566,7 +577,7 @@ export class RdbLoader {
   }
 
   private add(key: Uint8Array, start: number, end: number, ref: Ref): void {
-    const { keyspace, replaces } = this.options;
+    const { inspector, keyspace, replaces } = this.options;
     const { database } = this;
     const hash = keyspace.hash.hash(key, start, end);
     if (database.keys instanceof Dict) database.keys.readAhead(hash);
@@ -575,14 +586,23 @@ export class RdbLoader {
     if (previous !== NONE) {
       if (!replaces) {
         keyspace.releaseEntry(ref);
-        throw new RdbFailure(
-          `RDB has duplicated key in DB ${database.id}\nDuplicated key found in RDB file`,
-        );
+        throw this.duplicate();
       }
       database.removeEntry(hash, previous);
     }
     database.putEntry(hash, NONE, ref);
+    if (inspector?.passKey !== undefined) {
+      if (!inspector.passKey(database, ref)) throw this.duplicate();
+      database.removeEntry(hash, ref);
+      keyspace.lazyFree.drain();
+    }
     this.keysLoaded++;
+  }
+
+  private duplicate(): RdbFailure {
+    return new RdbFailure(
+      `RDB has duplicated key in DB ${this.database.id}\nDuplicated key found in RDB file`,
+    );
   }
 
   /** The LRU or LFU data of the key. */
