@@ -5,7 +5,12 @@ import { loopIterations } from '../../datatypes/event-loop.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { type DiskFile, unlessMissing } from '../../persistence/disk.js';
 import { RdbFile } from '../../persistence/rdb-file.js';
-import { type LoadListener, RdbFailure, RdbLoader } from '../../persistence/rdb-load.js';
+import {
+  type LoadInspector,
+  type LoadListener,
+  RdbFailure,
+  RdbLoader,
+} from '../../persistence/rdb-load.js';
 import { fileErrorText, pathOf, systemErrorText } from '../../persistence/strerror.js';
 import type { AuxiliaryLoad } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
@@ -78,6 +83,8 @@ export interface LoadingParts {
 export class Loading {
   /** Whether no other client is served until the data is loaded, so that slow scripts need not be suspended. */
   blocksEventLoop = false;
+  /** Set by `--check-rdb` and `--check-aof`. @internal */
+  inspector: LoadInspector | undefined;
   /** The client whose command runs the load, as DEBUG RELOAD does; otherwise null. */
   startedBy: Client | null = null;
   startedAtMs = 0;
@@ -315,6 +322,7 @@ export class Loading {
         auxiliaryLoads: rules.tempData.auxiliaryLoads,
       }),
       listener: this.listener(rules, Boolean(source?.codec)),
+      inspector: this.inspector,
       relaxed: rdbVersionCheck === 'relaxed',
       verifiesChecksum: this.verifiesChecksums,
       dropsExpired: rules.dropsExpired,
