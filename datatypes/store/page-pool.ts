@@ -19,8 +19,8 @@ import { COPIES_SHARED_FAST } from '../../protocol/bytes/native-copy.js';
 import { collectGarbage } from '../heap.js';
 
 const MIB = 1024 * 1024;
-/** The maximum total size of ordinary pages. */
-const MAX_ORDINARY_BYTES = COPIES_SHARED_FAST ? 32 * MIB : Number.POSITIVE_INFINITY;
+/** The maximum total size of ordinary pages, where mapped ones are fast enough. */
+const MAX_ORDINARY_BYTES = 32 * MIB;
 /** Beyond this much spare memory, a new page replaces spare pages of other sizes. */
 const MAX_MISMATCHED_BYTES = 32 * MIB;
 export const MAX_DROPPED_BYTES = 64 * MIB;
@@ -59,6 +59,8 @@ export class PagePool {
   largestDroppedBytes = 0;
   /** With this much memory waiting for the garbage collector, it runs before another page is allocated. @internal */
   maxDroppedBytes = MAX_DROPPED_BYTES;
+  /** Where memory is short, this lowers each of the limits on memory that holds no data. @internal */
+  reserveBytes = Number.POSITIVE_INFINITY;
   /** Allocates a page's memory. Tests replace it to simulate a lack of memory. */
   makePage = systemPage;
 
@@ -85,17 +87,19 @@ export class PagePool {
    */
   take(length: number, prefersMapped = COPIES_SHARED_FAST): ArrayBufferLike {
     const bytes = pageBytesFor(length);
+    const { reserveBytes } = this;
     for (let size = bytes, i = 0; i < SIZES_TRIED; size = pageBytesFor(size + 1), i++) {
-      if (this.oversizeBytes + size - bytes > MAX_OVERSIZE_BYTES) break;
+      if (this.oversizeBytes + size - bytes > Math.min(MAX_OVERSIZE_BYTES, reserveBytes / 2)) break;
       const spare = this.takeSpare(size, prefersMapped) ?? this.takeSpare(size, !prefersMapped);
       if (spare === undefined) continue;
       if (size > bytes) this.oversize.set(spare, size - bytes);
       this.oversizeBytes += size - bytes;
       return spare;
     }
-    this.dropSpare(Math.min(bytes, this.spareBytes - MAX_MISMATCHED_BYTES));
-    if (this.droppedBytes >= this.maxDroppedBytes) this.collect();
-    const isMapped = prefersMapped || this.ordinaryBytes + bytes > MAX_ORDINARY_BYTES;
+    this.dropSpare(Math.min(bytes, this.spareBytes - Math.min(MAX_MISMATCHED_BYTES, reserveBytes)));
+    if (this.droppedBytes >= Math.min(this.maxDroppedBytes, reserveBytes)) this.collect();
+    const maxOrdinary = COPIES_SHARED_FAST ? Math.min(MAX_ORDINARY_BYTES, reserveBytes) : Infinity;
+    const isMapped = prefersMapped || this.ordinaryBytes + bytes > maxOrdinary;
     const page = this.allocate(bytes, isMapped);
     if (!isMapped) this.ordinaryBytes += bytes;
     return page;

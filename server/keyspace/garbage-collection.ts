@@ -1,4 +1,5 @@
 /** Decides when unused pages return to the system. That takes a garbage collection, a pause of some milliseconds. */
+import { getHeapStatistics } from 'node:v8';
 import { MAX_DROPPED_BYTES, type PagePool } from '../../datatypes/store/page-pool.js';
 import type { ServerContext } from '../context/context.js';
 
@@ -14,10 +15,14 @@ const WORTHWHILE_SHARE = 0.02;
 const MIN_WORTHWHILE_BYTES = 32 * 1024 * 1024;
 /** A view may keep a page of up to this size alive. Dropping the views is costly: V8 then recompiles most commands. */
 const MAX_PINNED_BYTES = 32 * 1024 * 1024;
+/** V8 starts a collection when its buffers have grown by this much. */
+const V8_BUFFER_BYTES = 64 * 1024 * 1024;
 
 export class GarbageCollection {
   private readonly context: ServerContext;
   private readonly pool: PagePool;
+  /** The least that V8's buffers have taken since `limitBuffers` last collected them. */
+  private leastBufferBytes = Number.POSITIVE_INFINITY;
 
   constructor(context: ServerContext) {
     this.context = context;
@@ -25,6 +30,18 @@ export class GarbageCollection {
     const { cron } = context;
     cron.every('garbage', () => this.releaseIdle(), IDLE_MS);
     cron.every('resident memory', () => this.keepLimit(), IDLE_AT_LIMIT_MS);
+    cron.every('buffers', () => this.limitBuffers());
+  }
+
+  /** Where memory is short, collects used buffers, such as those of a snapshot, before V8 would. */
+  private limitBuffers(): void {
+    const { pool } = this;
+    if (2 * pool.reserveBytes >= V8_BUFFER_BYTES) return;
+    const bytes = getHeapStatistics().external_memory;
+    this.leastBufferBytes = Math.min(this.leastBufferBytes, bytes);
+    if (bytes - this.leastBufferBytes < 2 * pool.reserveBytes) return;
+    this.leastBufferBytes = Number.POSITIVE_INFINITY;
+    this.collect();
   }
 
   private get isLimitReached(): boolean {
@@ -38,7 +55,7 @@ export class GarbageCollection {
     const { maxmemory } = this.context.config.values;
     const bytes = Math.max(maxmemory * WORTHWHILE_SHARE, MIN_WORTHWHILE_BYTES);
     pool.maxDroppedBytes = isLimitReached ? Math.min(bytes, MAX_DROPPED_BYTES) : MAX_DROPPED_BYTES;
-    if (isLimitReached) this.release(bytes);
+    if (isLimitReached) this.release(Math.min(bytes, 2 * pool.reserveBytes));
   }
 
   private releaseIdle(): void {

@@ -97,3 +97,16 @@ t.test('spare pages are given up before an allocation fails', async (t) => {
   t.equal(pool.take(2 * MIB).byteLength, 2 * MIB);
   t.throws(() => pool.take(3 * MIB), /no memory/);
 });
+
+t.test('reserveBytes limits the idle pages while sizes change', async (t) => {
+  const pool = new PagePool();
+  pool.reserveBytes = 2 * MIB;
+  const used = takeMany(pool, 24, MIB);
+  let mostIdle = 0;
+  for (const page of used) {
+    pool.recycle(page);
+    takeMany(pool, 2, MIB / 2);
+    mostIdle = Math.max(mostIdle, pool.idleBytes);
+  }
+  t.ok(mostIdle <= 4 * MIB, `${mostIdle} bytes`);
+});
