@@ -1,19 +1,22 @@
 /** Checks files by loading them into a server that has no ports and writes no files. */
 
 import { SystemClock } from '../../../datatypes/clock.js';
+import type { Database } from '../../../datatypes/keyspace/database.js';
+import type { Ref } from '../../../datatypes/store/arena.js';
 import { existing } from '../../../persistence/disk.js';
 import { RdbFailure } from '../../../persistence/rdb-load.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { SystemDisk } from '../../../persistence/system-disk.js';
-import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { byteString, fromByteString, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { isRefusal } from '../../../protocol/refusals/refusal.js';
 import { type CommandEntry, CommandTable } from '../../command-table/table.js';
 import { COMMANDS } from '../../commands/index.js';
 import { Config } from '../../config/config.js';
 import { FatalConfigError, loadConfiguration, UnreadableConfigFile } from '../../config/file.js';
+import { quoted } from '../../config/parameters/quoting.js';
 import { StartupFailure } from '../../context/failures.js';
 import { VERSION } from '../../context/version.js';
-import { BUILT_IN_MODULES } from '../../modules/names.js';
+import { BUILT_IN_MODULES, builtInNamed } from '../../modules/names.js';
 import { importModules, loadModules } from '../../modules/startup.js';
 import {
   AofReplay,
@@ -23,6 +26,7 @@ import {
 } from '../../persistence/aof-replay.js';
 import { Server } from '../../server.js';
 import { provideModuleApi } from '../module-api.js';
+import { SeenKeys } from './seen-keys.js';
 
 /** A file does not say how many databases its server had. A configuration can set another number. */
 const DATABASES = '1024';
@@ -37,6 +41,10 @@ const FIXED_SETTINGS = [
   ['--save', ''],
 ].flat();
 const MAX_WARNINGS = 20;
+/** Limits the empty pages that deleted keys leave. */
+const RESERVE_BYTES = 8 * 1024 * 1024;
+/** The bytes of an auxiliary field's name or value that are printed. */
+const MAX_SHOWN_BYTES = 200;
 
 /** Ends the check with exit code 1. The message is printed. */
 export class CheckFailure extends Error {
@@ -64,9 +72,12 @@ export function sizeOf(path: string): number {
 
 export class Checker {
   readonly server: Server;
+  /** By type, the number of keys that were checked and deleted. */
+  private readonly passed: number[] = [];
 
   private constructor(server: Server) {
     this.server = server;
+    server.loading.inspector = { auxField: printAuxField };
   }
 
   /** @param settings - A configuration file and parameters, as for a server. @throws {CheckFailure} */
@@ -111,10 +122,41 @@ export class Checker {
   checkRdb(path: string): void {
     const size = sizeOf(path);
     print(`[offset 0] Checking RDB file ${path}`);
+    this.keepNoKeys();
     const end = this.load(path, this.begin(size).loadRdb(path));
     print(`[offset ${end}] \\o/ RDB looks OK! \\o/`);
     if (end < size) print(`[info] ${size - end} bytes after the end of the RDB are ignored`);
     this.printContents();
+  }
+
+  private keepNoKeys(): void {
+    const { context, loading, modules } = this.server;
+    // Such data follows the keys, and the module may compare it with them.
+    const reader = modules.loaded.find(
+      ({ path, state }) => state.aux !== undefined && builtInNamed(path ?? '') === undefined,
+    );
+    if (reader !== undefined) {
+      print(
+        `[info] The keys stay in memory for the auxiliary data of module ${reader.module.name}`,
+      );
+      return;
+    }
+    const { arena, keyspace } = context;
+    const { entries } = keyspace;
+    arena.pool.reserveBytes = RESERVE_BYTES;
+    const seen = new SeenKeys(keyspace);
+    const passKey = ({ id }: Database, ref: Ref): boolean => {
+      const type = entries.type(ref);
+      this.passed[type] = (this.passed[type] ?? 0) + 1;
+      const start = entries.keyStart(ref);
+      return seen.add(
+        id,
+        arena.bytes[ref >>> 16] as Uint8Array,
+        start,
+        start + entries.keyLength(ref),
+      );
+    };
+    loading.inspector = { auxField: printAuxField, passKey };
   }
 
   /** Runs a part of a load to its end. @throws {CheckFailure} With the file, the offset and the cause. */
@@ -132,17 +174,32 @@ export class Checker {
   }
 
   printContents(): void {
-    const { databases, size, typeNames } = this.server.context.keyspace;
-    const types = typeNames.flatMap((name, type) => {
-      const count = databases.reduce((sum, { keysOfType }) => sum + (keysOfType[type] ?? 0), 0);
-      return count > 0 ? `${count} ${name}` : [];
-    });
+    const { databases, typeNames } = this.server.context.keyspace;
+    const counts = typeNames.map((_, type) =>
+      databases.reduce(
+        (sum, { keysOfType }) => sum + (keysOfType[type] ?? 0),
+        this.passed[type] ?? 0,
+      ),
+    );
+    const size = counts.reduce((sum, count) => sum + count, 0);
+    const types = counts.flatMap((count, type) => (count > 0 ? `${count} ${typeNames[type]}` : []));
     print(`[info] ${size} keys read${size > 0 ? `: ${types.join(', ')}` : ''}`);
   }
 
   close(): Promise<void> {
     return this.server.close();
   }
+}
+
+function printAuxField(name: Uint8Array, value: Uint8Array, offset: number): void {
+  print(`[offset ${offset}] AUX FIELD ${shown(name)} = '${shown(value)}'`);
+}
+
+/** Text from a file must neither end its quotes or its line, nor control a terminal. */
+function shown(bytes: Uint8Array): string {
+  const text = toLatin1(bytes, 0, Math.min(bytes.length, MAX_SHOWN_BYTES));
+  const escaped = quoted(text).slice(1, -1).replaceAll("'", '\\x27');
+  return bytes.length > text.length ? `${escaped}... (${bytes.length} bytes)` : escaped;
 }
 
 /** Returns the words after each `loadmodule`. @throws {CheckFailure} */

@@ -13,10 +13,15 @@ import {
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ManualClock } from '../../../datatypes/clock.js';
+import { Opcode } from '../../../persistence/rdb/opcodes.js';
+import { RdbWriter } from '../../../persistence/rdb/writer.js';
 import { encodeRequest } from '../../../protocol/request-writer.js';
 import { createServer } from '../../../server/index.js';
+import { NEEDS_PROC } from '../../helpers/platform.js';
 import { freePort } from '../../helpers/ports.js';
 import { programCommand, startProgram, temporaryFolder } from '../../helpers/program.js';
+import { fileOf } from '../../helpers/rdb.js';
+import { findReference } from '../../helpers/reference.js';
 
 const START_SECONDS = 1_700_000_000;
 const request = (line: string) => Buffer.from(encodeRequest(line.split(' ')));
@@ -344,4 +349,94 @@ t.test('unixsocket does not delete a file with data', async (t) => {
   const before = readFileSync(rdb);
   t.equal(run(['--dir', dir, '--port', '0', '--unixsocket', 'dump.rdb']).code, 1);
   t.strictSame(readFileSync(rdb), before);
+});
+
+/** A string: the type byte, the length and the text. */
+const VALUE = Buffer.from('\0\x01v');
+
+function checkBytes(t: Test, bytes: Buffer, ...args: string[]) {
+  const path = join(temporaryFolder(t), 'dump.rdb');
+  writeFileSync(path, bytes);
+  return run(['--check-rdb', path, ...args]);
+}
+
+t.test('a duplicate key is found, although no key is kept', async (t) => {
+  const keys = Array.from({ length: 50_000 }, (_, i) => ({ key: `${i}`, value: VALUE }));
+  t.matchStrict(checkBytes(t, fileOf('REDIS0011', [keys, keys])), {
+    code: 0,
+    output: /\[info\] 100000 keys read: 100000 string\n$/,
+  });
+  const bytes = fileOf('REDIS0011', [keys, [...keys, keys[7]]]);
+  t.matchStrict(checkBytes(t, bytes), {
+    code: 1,
+    output: `[offset ${bytes.length - 14}] RDB has duplicated key in DB 1`,
+  });
+});
+
+t.test('the memory of a check does not grow with the data', NEEDS_PROC, async (t) => {
+  const dir = temporaryFolder(t);
+  await using server = await createServer({ listen: false, config: { dir } });
+  const peakOnExit = `data:text/javascript,process.on('exit', () => console.log(fs.readFileSync('/proc/self/status', 'latin1'))); import fs from 'node:fs'`;
+  const command = programCommand(process.execPath, ['--import', peakOnExit]);
+  const peakMib = async () => {
+    await server.call('SAVE');
+    const { output } = run(['--check-rdb', join(dir, 'dump.rdb')], '', command);
+    t.match(output, 'RDB looks OK');
+    return Number(/VmHWM:\s*(\d+)/.exec(output)[1]) / 1024;
+  };
+  const emptyMib = await peakMib();
+  // 200 MB in values of many sizes, which cannot reuse each other's pages.
+  for (let i = 1; i <= 200; i++) await server.call('SETRANGE', i, i * 10_000, 'x');
+  const growthMib = (await peakMib()) - emptyMib;
+  t.ok(growthMib < 60, `${growthMib} MiB`);
+});
+
+t.test('auxiliary fields are printed as by Valkey, but escaped and shortened', async (t) => {
+  const { manifest, rdb } = await makeFiles(t);
+  const fieldsIn = (output: string) => output.match(/.*AUX FIELD.*/g);
+  const fields = fieldsIn(run(['--check-rdb', rdb]).output);
+  t.match(fields.join('\n'), `] AUX FIELD ctime = '${START_SECONDS}'\n`);
+  t.match(run(['--check-aof', manifest]).output, "] AUX FIELD aof-base = '1'\n");
+  const reference = findReference();
+  if (reference) {
+    const real = run([rdb], '', [join(dirname(reference.server), 'valkey-check-rdb')]);
+    t.strictSame(fields, fieldsIn(real.output));
+  }
+  const out = new RdbWriter(null);
+  out.raw(Buffer.from('REDIS0011'));
+  for (const field of [
+    ['a\nb', "it's \x1b[2J\\\xff"],
+    ['long', 'x'.repeat(5000)],
+  ]) {
+    out.byte(Opcode.aux);
+    for (const text of field) out.string(Buffer.from(text, 'latin1'));
+  }
+  t.strictSame(fieldsIn(checkBytes(t, Buffer.from(out.finish())).output), [
+    String.raw`[offset 26] AUX FIELD a\nb = 'it\x27s \x1b[2J\\\xff'`,
+    `[offset 5034] AUX FIELD long = '${'x'.repeat(200)}... (5000 bytes)'`,
+  ]);
+});
+
+t.test("the keys stay for the auxiliary data of a user's module", async (t) => {
+  const dir = temporaryFolder(t);
+  const path = join(dir, 'counted.mjs');
+  writeFileSync(
+    path,
+    `export default {
+      name: 'counted', version: 1, commands: [],
+      attach: ({ keyspace }) => ({ aux: {
+        name: 'countkeys', version: 0,
+        save: (out) => out.unsigned(keyspace.size),
+        load(reader) { if (Number(reader.unsigned()) !== keyspace.size) throw new Error('keys are missing'); },
+      } }),
+    };`,
+  );
+  const modules = [(await import(path)).default];
+  await using server = await createServer({ listen: false, modules, config: { dir } });
+  await server.call('SET', 'k', 'v');
+  await server.call('SAVE');
+  t.matchStrict(run(['--check-rdb', join(dir, 'dump.rdb'), '--loadmodule', path]), {
+    code: 0,
+    output: /The keys stay in memory for .* module counted.*1 keys read/s,
+  });
 });
