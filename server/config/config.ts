@@ -354,7 +354,7 @@ export class Config {
     const parameter = this.parameterOf(change.name);
     const current = this.settingOf(change.name);
     const setting = parameter.read(wordsOf(parameter, change.value), current);
-    if (setting.text === current.text && !parameter.alwaysApplied) return;
+    if (!parameter.alwaysApplied && isSame(parameter, setting, current)) return;
     if (parameter.refused !== undefined) throw new InvalidSetting(parameter.refused);
     this.put(change.name, setting);
     const listener = this.listeners.get(change.name);
@@ -392,6 +392,15 @@ const MAX_WORDS = 1001;
 function wordsOf(parameter: Parameter<unknown>, argument: string): string[] {
   if (!parameter.manyWords) return [argument];
   return argument === '' ? [''] : argument.split(' ', MAX_WORDS);
+}
+
+/** A percentage and a size may have the same text, and differ only in the file. */
+function isSame(
+  parameter: Parameter<unknown>,
+  one: Setting<unknown>,
+  other: Setting<unknown>,
+): boolean {
+  return one.text === other.text && `${parameter.lines(one)}` === `${parameter.lines(other)}`;
 }
 
 /** Every parameter with its default, but `dir` without one. Read once, as a process may start many servers. */

@@ -4,7 +4,7 @@ const NUMBER_WITH_MORE = /^[+-]?\d+[^\d\s]\S*$/;
 
 /** The advice for a parameter that refused its words with `reason`; undefined if no number is the cause. */
 export function unitAdvice(reason: string, words: readonly string[]): string | undefined {
-  const isSplit = words.length === 2 && /^\d+ [a-z]{1,7}$/i.test(words.join(' '));
+  const isSplit = words.length === 2 && /^\d+ ([a-z]{1,7}|%)$/i.test(words.join(' '));
   if (isSplit && reason === 'wrong number of arguments') {
     return 'a unit must follow its number without a space, and only sizes have units';
   }

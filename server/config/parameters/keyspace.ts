@@ -1,7 +1,8 @@
 /** Parameters of the keyspace: memory, eviction, expiry, encodings, events. */
 
 import { keyspaceEvents } from './keyspace-events.js';
-import { INT_MAX, INT_MIN, LONG_MAX, ULONG_MAX, withoutEffect } from './parameter.js';
+import { memoryOrShare } from './memory-share.js';
+import { INT_MAX, INT_MIN, LONG_MAX, withoutEffect } from './parameter.js';
 import { bool, integer, memory, oneOf } from './types.js';
 
 const POLICIES = [
@@ -16,7 +17,7 @@ const POLICIES = [
 ] as const;
 
 export const keyspace = {
-  maxmemory: memory(0, ULONG_MAX, 0),
+  maxmemory: memoryOrShare(),
   'maxmemory-policy': oneOf(POLICIES, 'noeviction'),
   'maxmemory-samples': integer(1, 64, 5),
   'maxmemory-eviction-tenacity': integer(0, 100, 10),

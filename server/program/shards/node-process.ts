@@ -21,6 +21,8 @@ export interface NodeProcessParts {
   readonly config: Config;
   /** How the supervisor was started. */
   readonly launch: Launch;
+  /** How many nodes the supervisor runs. */
+  readonly nodeCount: number;
 }
 
 export class NodeProcess {
@@ -53,7 +55,7 @@ export class NodeProcess {
 
   /** Starts the process. Resolves when it has ended. */
   run(): Promise<ExitStatus> {
-    const { args, config, launch } = this.parts;
+    const { args, config, launch, nodeCount } = this.parts;
     // Ctrl+C in a terminal reaches the supervisor, which passes it on. Nodes notice the end of the channel.
     const child = launchChild({
       args: [...args, ...this.plan.args],
@@ -61,7 +63,7 @@ export class NodeProcess {
       // Regular files are read again, because CONFIG REWRITE may have changed them.
       texts: unrepeatable(launch.texts),
       output: 'inherit',
-      env: { VALKEY_TS_SHARD: '1' },
+      env: { VALKEY_TS_SHARD: '1', VALKEY_TS_NODES: `${nodeCount}` },
     });
     this.child = child;
     this.phase = 'starting';

@@ -128,7 +128,7 @@ async function supervise(start: Start): Promise<void> {
   keepPidFile(config.values, output);
   nameProcess(config, [PROGRAM_NAME, ...args].join(' '));
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
-  const parts = { args, clock, config, launch };
+  const parts = { args, clock, config, launch, nodeCount: plans.length };
   const nodes = plans.map((plan, i) => new NodeProcess(plan, selves[i]?.id ?? '', parts));
   const systemd = new Systemd(config.values, output.warning);
   const supervisor = new Supervisor({ clock, config, nodes, systemd, warn: output.warning });

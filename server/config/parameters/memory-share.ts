@@ -1,0 +1,34 @@
+/** `maxmemory`: a size, or a percentage of the memory that the container or the machine has. */
+import os from 'node:os';
+import { containerLimit } from './cgroup.js';
+import { InvalidSetting, type Parameter, type Setting, ULONG_MAX } from './parameter.js';
+import { memory } from './types.js';
+
+/** The number of servers that share the memory: the supervisor of `--shards` tells its nodes. @internal */
+export function nodeCount(): number {
+  return Math.max(1, Number(process.env.VALKEY_TS_NODES) || 1);
+}
+
+/** CONFIG GET shows bytes, because clients parse them. Only CONFIG REWRITE writes the percentage. */
+interface ShareSetting extends Setting<number> {
+  readonly percentage?: string;
+}
+
+/** @internal */
+export function memoryOrShare(): Parameter<number> {
+  const size = memory(0, ULONG_MAX, 0);
+  return {
+    ...size,
+    read(words): ShareSetting {
+      const [word = ''] = words;
+      if (words.length !== 1 || !word.endsWith('%')) return size.read(words);
+      if (!/^([1-9]\d?|100)%$/.test(word))
+        throw new InvalidSetting('a percentage must be a whole number from 1 to 100');
+      const allBytes = Math.min(containerLimit() || Infinity, os.totalmem());
+      const value = Math.floor((allBytes * Number.parseInt(word, 10)) / 100 / nodeCount());
+      return { value, text: String(value), percentage: word };
+    },
+    lines: (setting: ShareSetting) =>
+      setting.percentage === undefined ? size.lines(setting) : [setting.percentage],
+  };
+}
