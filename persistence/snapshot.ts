@@ -119,6 +119,8 @@ export class Snapshot implements SnapshotGuard {
   copyOnWriteBytes = 0;
   /** Pause before the next step, in ms. */
   pauseMs = 0;
+  /** The bytes that the sink has got since it last had room. */
+  private forcedBytes = 0;
   /** For how many of `keysDone` there was a pause. */
   private keysDelayed = 0;
 
@@ -271,6 +273,11 @@ export class Snapshot implements SnapshotGuard {
     } catch (error) {
       this.failure = { error };
     }
+  }
+
+  /** @internal */
+  get overflowBytes(): number {
+    return this.sink.isFull ? this.forcedBytes : 0;
   }
 
   /** An error fails the snapshot, as in `beforeChange`. */
@@ -445,6 +452,7 @@ export class Snapshot implements SnapshotGuard {
     if (this.failure !== null) throw this.failure.error;
     const bytes = this.out.takeAll(next ?? this.emptyChunk());
     this.crc?.update(bytes);
+    this.forcedBytes = this.sink.isFull ? this.forcedBytes + bytes.length : 0;
     this.sink.write(bytes);
   }
 

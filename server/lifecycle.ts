@@ -106,8 +106,14 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   snapshotFullness(): number {
-    const { replication, slotMigrations } = this.server;
-    return Math.max(replication.snapshotFullness, slotMigrations?.snapshotFullness ?? 0);
+    const { context, replication, slotMigrations } = this.server;
+    const overflowBytes = context.keyspace.snapshot?.overflowBytes ?? 0;
+    return Math.max(
+      replication.snapshotFullness,
+      slotMigrations?.snapshotFullness ?? 0,
+      // The snapshot's own queue has a limit only in a container.
+      overflowBytes / context.arena.pool.reserveBytes / 4,
+    );
   }
 
   /** Replies that are ready do not wait for the timer's work. */

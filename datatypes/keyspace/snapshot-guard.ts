@@ -7,6 +7,8 @@ import type { Database } from './database.js';
  * before that changes.
  */
 export interface SnapshotGuard {
+  /** How much has been written for keys that were about to change, while the receiver had no room. @internal */
+  readonly overflowBytes: number;
   /** The entry or its value is about to change or to be removed. May be called several times for one change. */
   beforeChange(database: Database, ref: Ref): void;
   /**

@@ -81,6 +81,24 @@ slowTest('a full sync is urgent, but slows no client while its replica is stalle
   t.equal(snapshotUrgency(server), MAX_URGENCY);
 });
 
+slowTest("a snapshot's own queue is urgent only where memory is short", async (t) => {
+  const primary = await startPrimary(t, { rdbcompression: 'no' });
+  const replica = await startBeside(t, primary);
+  const { server } = primary;
+  // Larger values would be frozen, and wait in the arena.
+  const setAll = async () => {
+    for (let i = 0; i < 400; i++) await server.call('SET', i, Buffer.alloc(40_000));
+  };
+  await setAll();
+  server.network.cut(server, replica.server, { afterBytes: 100_000 });
+  await follow(replica, primary);
+  await advanceUntil(primary, /rdb_bgsave_in_progress:1/);
+  await setAll();
+  t.ok(snapshotUrgency(server) < 2);
+  server.engine.context.arena.pool.reserveBytes = 2 * 2 ** 20;
+  t.equal(snapshotUrgency(server), MAX_URGENCY);
+});
+
 slowTest('the end of a snapshot stays urgent until the replica has read it', async (t) => {
   const primary = await startPrimary(t, { ...CONFIG, rdbcompression: 'no' });
   const replica = await startBeside(t, primary);
