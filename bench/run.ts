@@ -10,6 +10,7 @@ import { cluster } from './cluster.js';
 import { clusterCost } from './cluster-cost.js';
 import { collectionMemory } from './collection-memory.js';
 import { COLLECTION_ROWS, collections } from './collections.js';
+import { container } from './container.js';
 import { defaultRun } from './default-run.js';
 import { encrypted } from './encrypted.js';
 import { fullSync } from './full-sync.js';
@@ -55,6 +56,7 @@ const BENCHMARKS = {
   cache,
   'cache-churn': cacheChurn,
   'cache-memory': cacheMemory,
+  container,
   encrypted,
   'memory-per-key': memoryPerKey,
   'collection-memory': collectionMemory,

@@ -51,9 +51,12 @@ export function watchedContestants(): readonly [Contestant, Contestant] {
 export class MeasuredServer {
   readonly name: string;
   readonly port: number;
+  /** The log until the server was ready. */
+  readonly startupLog: string;
   private readonly child: ChildProcess;
 
-  private constructor(name: string, port: number, child: ChildProcess) {
+  private constructor(name: string, port: number, child: ChildProcess, startupLog: string) {
+    this.startupLog = startupLog;
     this.name = name;
     this.port = port;
     this.child = child;
@@ -70,7 +73,7 @@ export class MeasuredServer {
     const child = spawn(program, [...args, ...settings, ...more(port)], {
       stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
     });
-    await new Promise<void>((resolve, reject) => {
+    const startupLog = await new Promise<string>((resolve, reject) => {
       child.once('error', reject);
       child.once('exit', (code) =>
         reject(new Error(`Cannot start ${name}: it ended with ${code}`)),
@@ -78,10 +81,10 @@ export class MeasuredServer {
       let log = '';
       child.stdout?.setEncoding('utf8').on('data', (text: string) => {
         log += text;
-        if (log.includes('Ready to accept connections')) resolve();
+        if (log.includes('Ready to accept connections')) resolve(log);
       });
     });
-    return new MeasuredServer(name, port, child);
+    return new MeasuredServer(name, port, child, startupLog);
   }
 
   /** The longest round of the event loop since the last call, in ms. Only for a watched server. */
@@ -129,6 +132,11 @@ export class MeasuredServer {
   /** The most that `residentBytes` has been. */
   peakResidentBytes(): number {
     return this.bytesInStatus('VmHWM');
+  }
+
+  /** The part of `residentBytes` that the kernel cannot drop and read from a file again. */
+  anonymousBytes(): number {
+    return this.bytesInStatus('RssAnon');
   }
 
   private bytesInStatus(field: string): number {
