@@ -2,13 +2,13 @@
 /** The program `valkey-ts`. */
 
 import { Socket } from 'node:net';
-import { setFlagsFromString } from 'node:v8';
 import { NAME_ARGUMENTS, PROGRAM_NAME } from './context/own-files.js';
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
 import { setProcessName } from './program/process-name.js';
 import { keepPipesBlocking } from './program/standard-streams.js';
 import { cliArguments, hasShards, isSwitch, withHelpSwitch } from './program/switches.js';
+import { setServingFlags } from './program/v8-flags.js';
 
 keepPipesBlocking();
 
@@ -43,21 +43,11 @@ async function main(given: readonly string[]): Promise<void> {
     ? 'shards'
     : await (await import('./program/run.js')).run(args, launch);
   if (outcome === 'serving') {
-    inlineMore();
+    setServingFlags();
     stabilizeSocketOptions();
   } else if (outcome === 'shards') {
     await (await import('./program/shards/shards.js')).runShards(args, launch);
   } else if (IS_SHARD_NODE) process.channel?.unref();
-}
-
-/**
- * A request passes through many small functions, so V8 is allowed to inline more of them than by default. That waits
- * until the server runs: once a flag has changed, V8 refuses all compiled code that was kept, also that of Node itself.
- */
-function inlineMore(): void {
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
-  setFlagsFromString('--max-inlined-bytecode-size=1000');
-  setFlagsFromString('--reserve-inline-budget-scale-factor=3');
 }
 
 /**

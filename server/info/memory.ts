@@ -47,6 +47,8 @@ allocator_resident:${figures.resident}\r
 allocator_muzzy:${arena.pool.spareBytes}\r
 total_system_memory:${memoryUsage.totalSystemBytes}\r
 total_system_memory_human:${formatBytesHuman(memoryUsage.totalSystemBytes)}\r
+container_memory_limit:${memoryUsage.containerLimitBytes}\r
+container_memory_limit_human:${formatBytesHuman(memoryUsage.containerLimitBytes)}\r
 `;
 }
 

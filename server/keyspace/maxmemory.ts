@@ -11,6 +11,7 @@ import type { Request } from '../../protocol/request.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { Demands } from '../command-table/demands.js';
+import { containerLimit } from '../config/parameters/cgroup.js';
 import type { ServerContext } from '../context/context.js';
 import { Eviction } from './eviction.js';
 import { evictionTimeLimitMs, OverLimitClock } from './eviction-time.js';
@@ -61,6 +62,8 @@ export class Maxmemory {
   outOfMemory = false;
   /** Whether eviction is off: while loading, or on a replica, whose primary evicts for it. */
   suspended = false;
+  /** Called after CONFIG SET has changed the limit. @internal */
+  onChange: (() => void) | undefined;
 
   private readonly context: ServerContext;
   private readonly parts: MaxmemoryParts;
@@ -292,6 +295,9 @@ export class Maxmemory {
     const { config, log } = this.context;
     const { maxmemory } = config.values;
     this.backlogBytes = 0;
+    // A container can be resized while it runs.
+    this.memoryUsage.containerLimitBytes = containerLimit();
+    this.onChange?.();
     if (maxmemory === 0) return;
     const used = this.memoryUsage.usedBytes;
     if (maxmemory < used) {

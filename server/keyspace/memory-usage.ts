@@ -10,6 +10,7 @@
 import os from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { Clients } from '../clients/clients.js';
+import { containerLimit } from '../config/parameters/cgroup.js';
 import type { ServerContext } from '../context/context.js';
 import { Sampled } from '../metrics/sampled.js';
 
@@ -38,6 +39,7 @@ const EMPTY_PROCESS = measureProcess();
 
 /** Memory of the machine. It does not change, and `totalmem` reads a file. */
 const SYSTEM_BYTES = os.totalmem();
+const CONTAINER_BYTES = containerLimit();
 
 /** The parts whose memory is not data, in bytes. Most are made later than `MemoryUsage`. */
 export interface MemoryUsageParts {
@@ -95,6 +97,8 @@ export interface MemoryReport {
 export class MemoryUsage {
   readonly startupBytes = STARTUP_BYTES;
   readonly totalSystemBytes = SYSTEM_BYTES;
+  /** The container's memory limit at startup, or at the last change of `maxmemory`; 0 if there is none. @internal */
+  containerLimitBytes = CONTAINER_BYTES;
   readonly parts: MemoryParts;
 
   private readonly context: ServerContext;

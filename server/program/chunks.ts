@@ -37,9 +37,9 @@ export class Chunks {
   }
 
   /** For a process that may outlive the package's files. */
-  readAll(): void {
+  readAll(except: readonly string[]): void {
     for (const [chunk, file] of Object.entries(CHUNK_FILES))
-      this.readAhead.set(chunk, readOwnFile(file));
+      if (!except.includes(chunk)) this.readAhead.set(chunk, readOwnFile(file));
   }
 
   /** @throws {MissingFile} When the chunk's file cannot be read. */

@@ -6,8 +6,8 @@ import type { Outcome } from './run.js';
 export async function run(args: readonly string[], launch: Launch): Promise<Outcome> {
   let isServing = false;
   const chunks = new Chunks((script) => isServing && script.keepSoon());
-  // An upgrade replaces the files of a server that runs.
-  chunks.readAll();
+  // An upgrade replaces the files of a server that runs. It never needs the chunks of other programs.
+  chunks.readAll(['cli', 'init', 'shards', 'usage']);
   const program = chunks.exportsOf('core')['server/program/run.ts'] as typeof import('./run.js');
   const outcome = await program.run(args, launch);
   // Without a server, most of what a start needs has not been compiled.

@@ -44,6 +44,7 @@ import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { useContainerDefaults } from './container.js';
+import { fitContainer } from './container-memory.js';
 import { Crashes } from './crashes.js';
 import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
 import { exec } from './exec/exec.js';
@@ -326,6 +327,7 @@ async function open(server: Server, onListening: () => void): Promise<void> {
     const kinds = await server.listener.holdDuring(() => openAllPorts(server));
     answerHealthChecks(server);
     onListening();
+    if (server.sentinel === null) fitContainer(server);
     const threadsListen = server.listener.threads?.listen();
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');

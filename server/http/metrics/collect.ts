@@ -28,6 +28,9 @@ export function collectMetrics(server: Server): Family[] {
     addLatencySpikes(metrics, server);
     addModules(metrics, server);
     metrics
+      .of('valkey_ts_container_memory_limit_bytes', 'gauge', 'INFO container_memory_limit')
+      .add(server.memoryUsage.containerLimitBytes);
+    metrics
       .of('valkey_ts_hottest_key_qps', 'gauge', 'Requests per second of the first key of HOTKEYS')
       .add(server.hotKeys.hottest()[0]?.qps ?? 0);
   }

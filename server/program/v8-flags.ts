@@ -1,0 +1,37 @@
+/**
+ * V8's flags for the standalone server. They wait until the server runs: once a flag has changed, V8 rejects all compiled
+ * code that was kept, also that of Node itself.
+ */
+import { setFlagsFromString } from 'node:v8';
+import { containerLimit } from '../config/parameters/cgroup.js';
+import { nodeCount } from '../config/parameters/memory-share.js';
+
+const MIB = 1024 * 1024;
+/** A server with less of its container's memory than this gives up some speed to save about 10 MB. */
+export const SMALL_SHARE_BYTES = 512 * MIB;
+/** From this share on, the largest young generation that V8 chooses does no harm. */
+const LARGE_SHARE_BYTES = 2048 * MIB;
+
+/** A request passes through many small functions, so V8 may inline more of them than by default. */
+const FAST = [
+  '--max-inlined-bytecode-size-cumulative=3000',
+  '--max-inlined-bytecode-size=1000',
+  '--reserve-inline-budget-scale-factor=3',
+];
+/** The compiler's memory grows with what it inlines, and `malloc` keeps the peak of each of its threads. */
+const SMALL = ['--max-inlined-bytecode-size-cumulative=200', '--optimize-for-size'];
+/** The sizes of the generations are fixed when Node starts, but how fast they grow is not. */
+const SLOW_GROWTH = ['--semi-space-growth-factor=1', '--heap-growing-percent=30'];
+
+export function setServingFlags(): void {
+  const share = (containerLimit() || Infinity) / nodeCount();
+  // Node sizes the generations by the limit of its own group, which may be missing or serve several nodes.
+  const seenByNode = () => process.constrainedMemory?.() || Infinity;
+  const growsTooFar =
+    share < SMALL_SHARE_BYTES || (share < LARGE_SHARE_BYTES && seenByNode() > share);
+  const flags = [
+    ...(share < SMALL_SHARE_BYTES ? SMALL : FAST),
+    ...(growsTooFar ? SLOW_GROWTH : []),
+  ];
+  for (const flag of flags) setFlagsFromString(flag);
+}
