@@ -50,6 +50,7 @@ export class RdbFailure extends Error {
 }
 
 const FIELDS_PER_REPORT = 1024;
+const MAX_VIEWED_BYTES = 32 * 1024 * 1024;
 
 /** Receives the events of a load. */
 export interface LoadListener {
@@ -595,6 +596,8 @@ export class RdbLoader {
       if (!inspector.passKey(database, ref)) throw this.duplicate();
       database.removeEntry(hash, ref);
       keyspace.lazyFree.drain();
+      // A view would keep a large value's page until the next one is loaded.
+      if (keyspace.arena.pool.spareBytes > MAX_VIEWED_BYTES) keyspace.forgetViews();
     }
     this.keysLoaded++;
   }
