@@ -18,8 +18,8 @@ const FAST = [
   '--max-inlined-bytecode-size=1000',
   '--reserve-inline-budget-scale-factor=3',
 ];
-/** The compiler's memory grows with what it inlines, and `malloc` keeps the peak of each of its threads. */
-const SMALL = ['--max-inlined-bytecode-size-cumulative=200', '--optimize-for-size'];
+/** `malloc` keeps the peak memory of each compiler thread, which grows with inlining and with a second compiler. */
+const SMALL = ['--max-inlined-bytecode-size-cumulative=200', '--no-maglev', '--optimize-for-size'];
 /** The sizes of the generations are fixed when Node starts, but how fast they grow is not. */
 const SLOW_GROWTH = ['--semi-space-growth-factor=1', '--heap-growing-percent=30'];
 
