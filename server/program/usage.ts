@@ -18,7 +18,7 @@ Common settings (also valid in the configuration file; see valkey.conf for all):
   --appendonly yes    log every write, so that a crash loses at most about a second
   --save ''           disable automatic snapshots; without an AOF, data is lost on exit
   --requirepass text  password that clients must authenticate with
-  --maxmemory size    memory limit for the data, such as 256mb
+  --maxmemory size    memory limit for the data, such as 256mb or 75%
   --bundle            load the JSON, Bloom and Search modules
   --emulate redis     behave like Redis 8, with all built-in modules
                       or like a specific version, such as redis@6.2 or valkey@8.1
