@@ -21,7 +21,7 @@ export function memoryOrShare(): Parameter<number> {
     ...size,
     read(words): ShareSetting {
       const [word = ''] = words;
-      if (words.length !== 1 || !word.endsWith('%')) return size.read(words);
+      if (words.length !== 1 || !/.%$/s.test(word)) return size.read(words);
       if (!/^([1-9]\d?|100)%$/.test(word))
         throw new InvalidSetting('a percentage must be a whole number from 1 to 100');
       const allBytes = Math.min(containerLimit() || Infinity, os.totalmem());
