@@ -381,12 +381,14 @@ const FILE_USERS = {
   ],
   'the operating system: /proc, /etc, sockets and locks': [
     'persistence/file-lock.ts',
+    'server/config/parameters/cgroup.ts',
     'server/config/startup-checks.ts',
     'server/context/sockets.ts',
     'server/metrics/thread-time.ts',
     'server/network/listener.ts',
     'server/network/open-ports.ts',
     'server/network/system-groups.ts',
+    'server/program/container-memory.ts',
     'server/program/health-socket.ts',
     'server/program/io-threads.ts',
     'server/program/launch-child.ts',
@@ -416,7 +418,7 @@ const FILE_USERS = {
   ],
   'the client, and the files of a project': ['server/program/cli/', 'server/program/init/'],
   'the run directory of exec, which is deleted at exit': [
-    ...['environment', 'exec', 'isolation', 'node-wrapper', 'programs', 'setup'].map(
+    ...['environment', 'exec', 'isolation', 'node-wrapper', 'programs'].map(
       (name) => `server/program/exec/${name}.ts`,
     ),
     'server/redirect/',
