@@ -4,6 +4,7 @@
  *
  * A method that cannot read the directory or a file throws the system's error.
  */
+import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
 import { byteString, fromByteString, latin1 } from '../../protocol/bytes/bytes.js';
 import {
@@ -33,8 +34,8 @@ export interface AofNames {
 }
 
 const TEMPORARY = 'temp-';
-/** Names that `stagedName` returns. */
-const STAGED = /^temp-next-\d+((?:-[bi]\d+)*)\.manifest$/;
+/** Names that `stagedName` returns. Those of 0.8.0 have no owner. */
+const STAGED = /^temp-next-(?:(?<owner>[0-9a-f]{8})-)?\d+(?<labels>(?:-[bi]\d+)*)\.manifest$/;
 /** Names that `setAside` gives. */
 const SET_ASIDE = /^(.+)\.unlisted(?:\.\d+)?$/;
 
@@ -68,7 +69,22 @@ export class AofDirectory {
    *   to be unfinished, and not those of a manifest that has lost a line.
    */
   stagedName(number: number, added: readonly AofFile[] = []): string {
-    return `temp-next-${number}${added.map((file) => `-${labelOf(file)}`).join('')}.manifest`;
+    return `temp-next-${[this.owner, number, ...added.map(labelOf)].join('-')}.manifest`;
+  }
+
+  /** Distinguishes servers that share the directory. It is a hash, because `appendfilename` itself may be too long. */
+  private get owner(): string {
+    return createHash('sha256').update(this.names.prefix).digest('hex').slice(0, 8);
+  }
+
+  /** The names of the staged manifests of this AOF. */
+  private staged(): string[] {
+    return this.entries().filter((name) => this.isStaged(name));
+  }
+
+  private isStaged(name: string): boolean {
+    const parts = STAGED.exec(name)?.groups;
+    return parts !== undefined && (parts.owner === undefined || parts.owner === this.owner);
   }
 
   /** An empty file of this name tells the next startup that an fsync has failed. */
@@ -128,7 +144,7 @@ export class AofDirectory {
 
   /** The names of those files that have data, but that the manifest on disk does not list, nor a staged one add. */
   unlisted(): string[] {
-    const added = this.entries().flatMap(labelsIn);
+    const added = this.staged().flatMap(labelsIn);
     const files = this.notListed().filter((file) => !added.includes(labelOf(file)));
     return files.flatMap(({ name }) => (this.sizeOf(name) > 0 ? name : []));
   }
@@ -148,8 +164,7 @@ export class AofDirectory {
    * it leaves a staged manifest, or only the first base.
    */
   get hasLostManifest(): boolean {
-    if (this.has(this.manifestName) || this.entries().some((name) => STAGED.test(name)))
-      return false;
+    if (this.has(this.manifestName) || this.staged().length > 0) return false;
     const isFirstBase = ({ sequence, type }: AofFile) => type === 'b' && sequence === 1;
     return this.namedFiles().some((file) => !isFirstBase(file) && this.sizeOf(file.name) > 0);
   }
@@ -291,7 +306,7 @@ export class AofDirectory {
   /** Deletes what unfinished drafts have left behind. Returns whether all of that is gone. */
   removeUnfinished(): boolean {
     const others = [this.temporaryManifestName, this.temporaryIncrementName];
-    const left = this.entries().filter((name) => STAGED.test(name) || others.includes(name));
+    const left = this.entries().filter((name) => this.isStaged(name) || others.includes(name));
     const added = left.flatMap(labelsIn);
     const files = added.length === 0 ? [] : this.notListed();
     const unfinished = files.flatMap((file) => (added.includes(labelOf(file)) ? file.name : []));
@@ -317,7 +332,7 @@ export class AofDirectory {
 
 /** How the name of a staged manifest refers to a file. */
 const labelOf = ({ sequence, type }: AofFile) => `${type}${sequence}`;
-const labelsIn = (name: string) => STAGED.exec(name)?.[1]?.split('-').slice(1) ?? [];
+const labelsIn = (name: string) => STAGED.exec(name)?.groups?.labels.split('-').slice(1) ?? [];
 
 const openingManifest = (name: string) => `Can't open the AOF manifest file ${name}`;
 
