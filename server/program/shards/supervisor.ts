@@ -105,9 +105,28 @@ export class Supervisor implements TakeoverParts {
   private async recover(node: NodeProcess, delayMs: number): Promise<void> {
     this.warn(`The ${node.name} has crashed, and starts again.`);
     const endMs = this.clock.elapsedMs() + delayMs;
-    await new Takeover(this, node).run(true);
-    while (!this.isStopping && this.clock.elapsedMs() < endMs) await sleep(this.clock, POLL_MS);
+    await this.takeOver(node);
+    await this.waitUntil(endMs);
     if (this.isStopping) this.fail(`The ${node.name} had crashed, and saved nothing at the end.`);
+  }
+
+  /** Tries again while a file cannot be read, because it is then unknown which node has the newest data. */
+  private async takeOver(node: NodeProcess): Promise<void> {
+    let delayMs = FIRST_RESTART_MS;
+    while (!this.isStopping) {
+      try {
+        return await new Takeover(this, node).run(true);
+      } catch (error) {
+        if (!(error instanceof ShardsRefused)) throw error;
+        this.warn(`${error.message}. The ${node.name} stays down: trying again in ${delayMs} ms.`);
+      }
+      await this.waitUntil(this.clock.elapsedMs() + delayMs);
+      delayMs = Math.min(2 * delayMs, MAX_RESTART_MS);
+    }
+  }
+
+  private async waitUntil(endMs: number): Promise<void> {
+    while (!this.isStopping && this.clock.elapsedMs() < endMs) await sleep(this.clock, POLL_MS);
   }
 
   /**

@@ -20,6 +20,7 @@ import { ROOT } from '../../helpers/packed.js';
 import { freePort, freePorts } from '../../helpers/ports.js';
 import { installProgram, slowLoad, startCommand } from '../../helpers/program.js';
 import { findReference } from '../../helpers/reference.js';
+import { until } from '../../helpers/until.js';
 import { ask } from '../../helpers/wire.js';
 
 const READY = 'Ready to accept connections';
@@ -180,6 +181,10 @@ t.test('--ping looks at all servers of its container, and no others', { skip }, 
   await cluster.says('has crashed');
   t.notOk(await cluster.isReady());
   t.ok(await cluster.isHealthy(), 'the other node may have unsaved data');
+
+  await cluster.says('stays down: trying again');
+  await cluster.exec('rmdir', 'shard-1/dump.rdb');
+  await until(() => cluster.isReady());
 });
 
 const reference = findReference();
