@@ -155,8 +155,9 @@ const logged: Comparison = {
 /** The same type of reply. */
 const kind = by((reply) => [reply.startsWith('$-1') ? 'nil' : reply.slice(0, 1)]);
 
-/** Fields of INFO that only one of the servers has: about its build, and modules. */
-const FIELDS_OF_ONE = /^(valkey_ts_version|node_version|gcc_version|module:|engine_)/;
+/** Fields of INFO that only one of the servers has: about its build, its container, and modules. */
+const FIELDS_OF_ONE =
+  /^(valkey_ts_version|node_version|gcc_version|container_memory_limit|module:|engine_)/;
 /** Fields of INFO that must have the same value, except for times. */
 const COUNTING_FIELDS = new RegExp(
   `^(${[
