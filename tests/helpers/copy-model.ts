@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { ManualClock } from '../../datatypes/clock.js';
 import { Arena } from '../../datatypes/store/arena.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
-import { SystemDisk } from '../../persistence/disk.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { Background } from '../../server/context/background.js';
 import { peek } from './contents.js';
 import { closeWithoutLeaks } from './leaks.js';
