@@ -38,8 +38,11 @@ export class ServerLifecycle implements Lifecycle {
   async startFromDisk(): Promise<void> {
     const { aof, context, keyspaceHooks, loading, missingData, primaryLink } = this.server;
     // Before the AOF, whose repair is the first change: a startup that cannot read a file changes none.
-    missingData.readMarker();
+    const { appendonly } = context.config.values;
+    if (appendonly) missingData.readMarker();
     if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
+    // After the RDB file, so that an unreadable directory gets Valkey's message.
+    if (!appendonly) missingData.readMarker();
     removeStaleFiles(context);
     primaryLink.recallMissingData();
     this.start();

@@ -75,7 +75,7 @@ export class MissingData {
     if (this.storedFlaw === null) this.mark('other-shard');
   }
 
-  /** Called before the server loads its files. @throws {StartRefused} @internal */
+  /** Called at startup, before any file is changed. @throws {StartRefused} @internal */
   readMarker(): void {
     const path = this.markerPath;
     try {
