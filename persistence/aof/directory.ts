@@ -332,7 +332,7 @@ export class AofDirectory {
 
 /** How the name of a staged manifest refers to a file. */
 const labelOf = ({ sequence, type }: AofFile) => `${type}${sequence}`;
-const labelsIn = (name: string) => STAGED.exec(name)?.groups?.labels.split('-').slice(1) ?? [];
+const labelsIn = (name: string) => STAGED.exec(name)?.groups?.labels?.split('-').slice(1) ?? [];
 
 const openingManifest = (name: string) => `Can't open the AOF manifest file ${name}`;
 
