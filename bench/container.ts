@@ -16,6 +16,8 @@ const PIPELINE = 16;
 const SAMPLE_MS = 2;
 /** Values do not compress, so a snapshot is as large as the data. */
 const BYTES = randomBytes(MIB);
+/** A container's standard output is a pipe. Node gives its children a socket, for which the log needs a thread. */
+const WITH_PIPE = ['bash', '-c', 'exec "$@" > >(cat)', 'bash'] as const;
 
 type Sizes = (random: Random) => number;
 const ONE_SIZE: Sizes = () => 1000;
@@ -55,7 +57,7 @@ async function inContainer<T>(
   writeLimit(dir, limitMib * MIB);
   const [{ name, command }] = contestants();
   const server = await MeasuredServer.start(
-    { name, command: [...withGroupsIn(dir), ...command] },
+    { name, command: [...WITH_PIPE, ...withGroupsIn(dir), ...command] },
     () => ['--dir', dir, '--maxmemory', maxmemory, '--maxmemory-policy', 'allkeys-lru'],
   );
   try {
