@@ -4,9 +4,9 @@
  *
  * A method that cannot read the directory or a file throws the system's error.
  */
-import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
 import { byteString, fromByteString, latin1 } from '../../protocol/bytes/bytes.js';
+import { digestText } from '../../protocol/bytes/digests.js';
 import {
   type Disk,
   type DiskFolder,
@@ -74,7 +74,7 @@ export class AofDirectory {
 
   /** Distinguishes servers that share the directory. It is a hash, because `appendfilename` itself may be too long. */
   private get owner(): string {
-    return createHash('sha256').update(this.names.prefix).digest('hex').slice(0, 8);
+    return digestText('sha256', Buffer.from(this.names.prefix), 'hex').slice(0, 8);
   }
 
   /** The names of the staged manifests of this AOF. */
@@ -171,10 +171,8 @@ export class AofDirectory {
 
   /** Renames an unlisted file, so that no later file replaces it. @throws {StepError} */
   setAside(name: string): void {
-    const [path, kept] = [
-      this.pathOf(name),
-      unusedPath(this.disk, `${this.pathOf(name)}.unlisted`),
-    ];
+    const path = this.pathOf(name);
+    const kept = unusedPath(this.disk, `${path}.unlisted`);
     attempt(`Can't rename the unlisted AOF file ${name}`, () => this.disk.rename(path, kept));
     this.sync();
     this.warn(

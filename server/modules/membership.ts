@@ -75,10 +75,8 @@ export class ClusterMembership implements ModuleCluster {
   }
 
   load(): string {
-    const {
-      cluster: { inMemory },
-      loaded,
-    } = this;
+    const { inMemory } = this.cluster;
+    const { loaded } = this;
     this.loaded = '';
     return inMemory === null ? loaded : (inMemory.get(this.name) ?? '');
   }
