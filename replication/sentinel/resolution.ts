@@ -7,6 +7,8 @@ import { connect } from './polling.js';
 import type { SentinelState } from './state.js';
 
 /**
+ * Continues the work that waited for a lookup, so that it need not wait for the next INFO, hello or reconnection.
+ *
  * @param ips - Empty if the lookup failed.
  * @param staleMs - A connection that is younger than this may have been opened to an outdated address.
  */

@@ -4,6 +4,17 @@ import t from 'tap';
 import { ROOT } from '../helpers/packed.js';
 import { read } from './pages.js';
 
+/** The server sets these for its own child processes and scripts, so the manual omits them. */
+const INTERNAL = [
+  'VALKEY_TS_CHARACTER_',
+  'VALKEY_TS_CHILD',
+  'VALKEY_TS_LOOKUP_HELPER',
+  'VALKEY_TS_NODES',
+  'VALKEY_TS_SEND_BACK',
+  'VALKEY_TS_SHARD',
+  'VALKEY_TS_TRIED_NODES',
+];
+
 const variablesIn = (text) => [...new Set(text.match(/\bVALKEY_TS_\w+/g))].sort();
 
 t.test('docs/running.md lists the environment variables that the server reads', async (t) => {
@@ -13,5 +24,8 @@ t.test('docs/running.md lists the environment variables that the server reads', 
   const table = read('docs/running.md')
     .match(/^\| `VALKEY_TS_.*/gm)
     .join();
-  t.strictSame(variablesIn(table), variablesIn(files.map((file) => read(`server/${file}`)).join()));
+  t.strictSame(
+    [...variablesIn(table), ...INTERNAL].sort(),
+    variablesIn(files.map((file) => read(`server/${file}`)).join()),
+  );
 });
