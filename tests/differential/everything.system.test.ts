@@ -397,7 +397,7 @@ const LEFT_OUT: readonly (readonly string[])[] = [
   // The order of elements is undefined when weights are missing.
   ['sort', 'by', 'alpha', 'store'],
   ['by', 'alpha', 'limit', 'get'],
-  // The last digit of a distance may differ: see docs/compatibility.md.
+  // The last digit of a distance may differ: see docs/valkey-faults.md.
   ['storedist'],
   // Valkey multiplies this count by two, which overflows.
   ['hsetex', '-9223372036854775807'],

@@ -269,7 +269,7 @@ async function compare(t, seed: number): Promise<void> {
   const askBoth = (words: Words) => Promise.all([ask(wire, words), ask(reference.wire, words)]);
   const bitfieldLength = async ([name, key = '']: Words) =>
     /^bitfield$/i.test(name) ? `${await askBoth(['STRLEN', key])}` : null;
-  /** Valkey does not propagate a BITFIELD that only lengthens its string (see docs/compatibility.md). */
+  /** Valkey does not propagate a BITFIELD that only lengthens its string (see docs/valkey-faults.md). */
   const lostByValkey = new Set<string>();
   for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
     const words = keepInBounds(generator.next(), random);

@@ -47,7 +47,7 @@ const MODULE_SECTIONS: Record<BuiltInModuleName, { title: string; guide: string 
 const INTRODUCTION = `# Commands
 
 This page lists the core commands and the commands of the built-in modules. \`COMMAND DOCS <name>\` returns the same
-syntax and description. [compatibility.md](compatibility.md) lists the differences from Valkey, and
+syntax and description. [valkey-faults.md](valkey-faults.md) lists the differences from Valkey, and
 [redis.md](redis.md#what-it-adds) lists the options that \`emulate redis\` adds to core commands.
 
 Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \`...\` marks repetition. \`(x y) ...\`
