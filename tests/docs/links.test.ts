@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import t from 'tap';
-import { ROOT } from '../helpers/packed.js';
+import { MANIFEST, ROOT } from '../helpers/packed.js';
 import { PAGES, proseOf } from './pages.js';
 
 /** The anchors of a page's headings, as GitHub makes them. */
@@ -37,6 +37,18 @@ for (const page of PAGES) {
     t.strictSame(broken, []);
   });
 }
+
+t.test('The pages in the package link only to files in the package', async (t) => {
+  // npm always adds the first three.
+  const shipped = ['README.md', 'LICENSE', 'package.json', ...MANIFEST.files];
+  const isShipped = (file: string) => shipped.some((path) => `${file}/`.startsWith(`${path}/`));
+  const dead = PAGES.filter(isShipped).flatMap((page) =>
+    linksOf(page)
+      .filter(({ file }) => !isShipped(file))
+      .map(({ file }) => `${page} -> ${file}`),
+  );
+  t.strictSame(dead, []);
+});
 
 for (const index of ['README.md', 'docs/README.md'])
   t.test(`${index} leads to each page of the manual`, async (t) => {

@@ -5,6 +5,7 @@ import { ROOT } from '../helpers/packed.js';
 
 export const PAGES = [
   ...readdirSync(ROOT),
+  'tests/README.md',
   ...readdirSync(join(ROOT, 'docs'), { recursive: true }).map((file) => `docs/${file}`),
 ].filter((file) => file.endsWith('.md') && !file.includes('node_modules'));
 
