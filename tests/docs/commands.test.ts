@@ -1,19 +1,18 @@
-/** Generates docs/commands.md from the specs of the commands. With `UPDATE_DOCS=1` the file is written. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** Generates docs/commands.md, and the tables in the guides of the modules, from the specs of the commands. */
 import t from 'tap';
 import type { ArgumentSpec, CommandGroup, CommandSpec } from '../../protocol/spec.js';
 import { aclCategories } from '../../server/command-table/facts.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { sentinel } from '../../server/commands/sentinel/commands.js';
 import { builtInModule } from '../../server/modules/code.js';
-import { commandOf } from '../../server/modules/declaration.js';
+import { type AnyCommand, commandOf } from '../../server/modules/declaration.js';
 import { BUILT_IN_MODULES, type BuiltInModuleName } from '../../server/modules/names.js';
 import { xnack } from '../../server/redis/commands/stream-claims.js';
 import { STRING_COMMANDS } from '../../server/redis/commands/strings.js';
 import { startServer } from '../helpers/server.js';
+import { checkPage, checkSection, code, row, table, updateCommand } from './generated.js';
 
-const PAGE = new URL('../../../docs/commands.md', import.meta.url);
-const UPDATE = 'UPDATE_DOCS=1 npm run test:file -- tests/docs/commands.test.ts';
+const GENERATOR = 'tests/docs/commands.test.ts';
 
 const TITLES: Partial<Record<CommandGroup, string>> = {
   generic: 'Keys',
@@ -54,7 +53,7 @@ Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \
 repeats a whole group. "Since" is the version of Redis or Valkey that introduced the command.
 
 This page is generated. To change it, edit the command's spec, then run
-\`${UPDATE}\`.`;
+\`${updateCommand(GENERATOR)}\`.`;
 
 const REDIS_ONLY_NOTE = 'Requires `emulate redis`.';
 const REDIS_ONLY = [...STRING_COMMANDS, xnack].filter(
@@ -88,9 +87,6 @@ function syntaxOf(argument: ArgumentSpec): string {
   return optional ? `[${all}]` : all;
 }
 
-const code = (text: string) => `\`${text}\``;
-const row = (cells: string[]) =>
-  `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 const nameOf = ({ name }: { name: string }) => name.toUpperCase().replace('|', ' ');
 const usageOf = (spec: CommandSpec) =>
   code([nameOf(spec), ...(spec.args ?? []).map(syntaxOf)].join(' '));
@@ -118,6 +114,9 @@ const SPECS = [...COMMANDS, ...REDIS_ONLY, sentinel]
   ])
   .sort(byName);
 
+const descriptionOf = ({ only, spec }: AnyCommand) =>
+  only === 'redis' ? `${spec.summary} ${REDIS_ONLY_NOTE}` : `${spec.summary}`;
+
 function moduleSection(name: BuiltInModuleName): string {
   const { guide, title } = MODULE_SECTIONS[name];
   const module = builtInModule(name);
@@ -135,14 +134,21 @@ function moduleSection(name: BuiltInModuleName): string {
       unsupported.push(code(nameOf(spec)));
       continue;
     }
-    const note = declared.only === 'redis' ? ` ${REDIS_ONLY_NOTE}` : '';
-    lines.push(row([usageOf(spec), spec.summary + note, categoriesOf(spec)]));
+    lines.push(row([usageOf(spec), descriptionOf(declared), categoriesOf(spec)]));
     if (declared.spec.redisArgs === undefined) continue;
     const redis = commandOf(module, declared, 'redis', () => {}).spec;
     lines.push(row([usageOf(redis), 'The syntax under `emulate redis`.', categoriesOf(spec)]));
   }
   if (unsupported.length > 0) lines.push(`\nUnsupported: ${unsupported.join(', ')}.`);
   return lines.join('\n');
+}
+
+/** Subcommands are left to docs/commands.md. */
+function guideTable(name: BuiltInModuleName): string {
+  const rows = builtInModule(name)
+    .commands.toSorted((one, other) => byName(one.spec, other.spec))
+    .map((declared) => [code(nameOf(declared.spec)), descriptionOf(declared)]);
+  return table(['command', 'description'], rows);
 }
 
 function page(): string {
@@ -167,13 +173,16 @@ t.test('docs/commands.md is current', async (t) => {
     [],
     'each group has a section',
   );
-  if (process.env.UPDATE_DOCS === '1') writeFileSync(PAGE, page());
-  t.strictSame(
-    readFileSync(PAGE, 'utf8').split(/\r?\n/),
-    page().split('\n'),
-    `otherwise run ${UPDATE}`,
-  );
+  checkPage(t, GENERATOR, 'commands.md', page());
 });
+
+// The guide to Search has sections for its commands instead.
+for (const name of BUILT_IN_MODULES.filter((one) => one !== 'search')) {
+  const { guide } = MODULE_SECTIONS[name];
+  t.test(`the table of commands in docs/${guide} is current`, async (t) => {
+    checkSection(t, GENERATOR, guide, guideTable(name));
+  });
+}
 
 t.test('the syntax shows options, choices and repetition', async (t) => {
   t.match(page(), '`MSET key value [key value ...]`');
