@@ -4,19 +4,28 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { checkSection, code, table } from './docs/generated.js';
 
-/** The folders of the sources, lowest first: a file imports from its own folder and those before it. */
-const LAYERS = [
+/** A folder, or files that are separated by spaces. With a description, it has a row in docs/architecture.md. */
+type Layer = string | readonly [path: string, contents: string];
+
+const ENGINE: Layer[] = [
   'protocol/bytes',
   'protocol/refusals',
-  'protocol',
-  'datatypes',
-  'datatypes/store',
+  ['protocol', 'RESP; most error replies in `refusals/`; numbers and text as bytes in `bytes/`'],
+  [
+    'datatypes',
+    'the clock, the event loop and random numbers; a directory for the commands of each type',
+  ],
+  [
+    'datatypes/store',
+    'the arena and hash tables; collections in `encodings/` and `records/`; keys by hash slot in `slots/`',
+  ],
   'datatypes/store/slots',
   'datatypes/store/encodings',
   'datatypes/store/records',
-  'datatypes/keyspace',
-  'datatypes/command',
+  ['datatypes/keyspace', 'databases, expiry, LRU and LFU, lazy free'],
+  ['datatypes/command', 'what commands use: specs, `Call`, options'],
   'datatypes/keys',
   'datatypes/string',
   'datatypes/list',
@@ -32,11 +41,14 @@ const LAYERS = [
   'persistence/rdb',
   'persistence/compressed',
   'persistence/values',
-  'persistence',
+  [
+    'persistence',
+    'RDB and AOF, snapshots, propagation; one record per type in `values/`; LZ4 and Zstd in `compressed/`',
+  ],
   'persistence/aof',
-  'replication',
+  ['replication', "replication IDs, the backlog, the handshake; Sentinel's logic"],
   'replication/sentinel',
-  'cluster',
+  ['cluster', 'gossip, failure detection, elections, slots; packets and `nodes.conf` in `format/`'],
   'cluster/format',
   'scripting/machine',
   'scripting/compiler',
@@ -45,8 +57,11 @@ const LAYERS = [
   'scripting/library/string',
   'scripting/library/cjson',
   'scripting/library',
-  'scripting',
-  'modules',
+  ['scripting', 'the Lua engine'],
+  [
+    'modules',
+    'the module API, JSON, Bloom and Search; time series and sketches, which use only that API',
+  ],
   'modules/bloom',
   'modules/sketches',
   'modules/timeseries',
@@ -78,75 +93,109 @@ const LAYERS = [
   'console/pages/search',
   'console/pages/report',
   'console/pages',
-  'console',
+  [
+    'console',
+    'the web page, with its own `tsconfig.json`; `data/` needs no browser, and reports use it too',
+  ],
   'server/config/parameters',
-  'server/log',
-  'server/config',
-  'server/tls',
-  'server/metrics',
-  'server/command-table',
-  'server/context',
-  'server/acl',
+  ['server/log', 'the log'],
+  ['server/config', 'parameters, files and `CONFIG`'],
+  ['server/tls', 'certificates and handshakes'],
+  ['server/metrics', 'counters, latency and the command log'],
+  ['server/command-table', 'the command table and key specs'],
+  [
+    'server/context',
+    'what all parts share: settings, clock, network, DNS, cron, effects, phases, shutdown, the reported identity',
+  ],
+  ['server/acl', 'users and permissions'],
   'server/clients/state',
-  'server/clients',
+  ['server/clients', 'the state and output of connections'],
   'server/redis/commands',
-  'server/versions',
-  'server/redis',
-  'server/pubsub',
-  'server/client-tracking',
-  'server/keyspace',
-  'server/persistence',
-  'server/replication',
+  [
+    'server/versions',
+    '`emulate` with a version: the request check, and older replies, error texts and Lua APIs',
+  ],
+  ['server/redis', "`emulate redis`: Redis' core commands and error texts"],
+  ['server/pubsub', 'Pub/Sub and `MONITOR`'],
+  ['server/client-tracking', 'client-side caching'],
+  ['server/keyspace', '`maxmemory`, eviction, expiry policy, notifications, defragmentation'],
+  ['server/persistence', 'saving, loading and the AOF of a running server'],
+  ['server/replication', 'links to replicas and to the primary, full syncs, `FAILOVER`'],
   'server/replication/primary',
   // The stream belongs to both roles: it drives the primary's side, and the replica's side writes to it.
   'server/replication/replication.ts server/replication/shutdown-wait.ts',
   'server/replication/replica',
   'server/replication/failover.ts',
-  'server/cluster',
+  ['server/cluster', 'the bus and redirections; `CLUSTER MIGRATESLOTS` in `slot-migration/`'],
   'server/cluster/slot-migration',
-  'server/sentinel',
-  'server/execution',
-  'server/migrate',
-  'server/modules',
-  'server/scripting',
+  ['server/sentinel', "a Sentinel's links, DNS, scripts and configuration file"],
+  ['server/execution', 'the gate, the executor, transactions, blocked clients'],
+  ['server/migrate', '`MIGRATE` and its links'],
+  ['server/modules', 'loading modules'],
+  ['server/scripting', '`EVAL`, `FUNCTION` and the debugger'],
   'server/scripting/debugger',
-  'server/network',
-  'server/io-threads',
-  'server',
-  'server/startup',
-  'server/info',
-  'server/http',
+  ['server/network', 'sockets and turns'],
+  ['server/io-threads', 'threads that accept, read and write'],
+  ['server', 'the parts of a server in `server.ts`, and its sequences in `lifecycle.ts`'],
+  [
+    'server/startup',
+    "the plan that a server starts with, its users, and the settings of a cluster's nodes",
+  ],
+  ['server/info', '`INFO`, and the memory and latency reports'],
+  ['server/http', '`http-port`: probes, metrics, the console and its WebSocket, the REST API'],
   'server/http/metrics',
   'server/http/rest',
   'server/http/http-port.ts',
-  'server/redirect',
-  'server/in-process/connection',
-  'server/in-process/network',
-  'server/in-process/report',
-  'server/in-process',
-  'server/in-process/cluster',
-  'server/in-process/sentinel',
   'server/commands/after-lookup.ts',
   'server/commands/client',
   'server/commands/cluster',
   'server/commands/debug',
   'server/commands/sentinel',
-  'server/commands',
-  'server/index.ts',
-  'server/project',
-  'server/program/module-api.ts server/program/program-log.ts server/program/syslog.ts',
-  'server/program/switches.ts server/program/advice.ts',
-  'server/program/check',
-  'server/program/cli',
-  'server/program/exec',
-  'server/program/init',
-  'server/program',
-  'server/program/shards',
-  'server/program/compiled.ts',
-  'server/main.ts',
-  'server/testing',
+  ['server/commands', 'commands about the server itself'],
+];
+
+const LIBRARY: Layer[] = [
+  [
+    'server/redirect',
+    'intercepting connections, without the engine: the address guard, routing, the request guard, the preload',
+  ],
+  'server/in-process/connection',
+  'server/in-process/network',
+  'server/in-process/report',
+  [
+    'server/in-process',
+    'the test API: servers, clusters and Sentinels in one process; recordings in `report/`',
+  ],
+  'server/in-process/cluster',
+  'server/in-process/sentinel',
+  ['server/index.ts', 'the entry point of the library'],
+  ['server/project', '`valkey-ts.config.json`, and the servers that it describes'],
+  'server/program/compiled-script.ts',
+  ['server/program/chunks.ts', 'lazy loading of the bundles, which the programs use too'],
+  ['server/testing', 'the preset, helpers for test runners, and ioredis without a socket'],
   'server/testing/loading',
 ];
+
+const PROGRAMS: Layer[] = [
+  'server/program/module-api.ts server/program/program-log.ts server/program/syslog.ts',
+  'server/program/switches.ts server/program/advice.ts',
+  ['server/program/check', '`--check-rdb` and `--check-aof`'],
+  ['server/program/cli', '`valkey-ts cli`'],
+  ['server/program/exec', '`valkey-ts exec`'],
+  ['server/program/init', '`valkey-ts init`'],
+  [
+    'server/program',
+    'the command line, signals, crashes, `daemonize`, systemd, health checks and `--shards`',
+  ],
+  'server/program/shards',
+  'server/program/compiled.ts',
+  ['server/main.ts', 'the entry point of the programs'],
+];
+
+/** The folders of the sources, lowest first: a file imports from its own folder and those before it. */
+const LAYERS = [...ENGINE, ...LIBRARY, ...PROGRAMS].map((layer) =>
+  typeof layer === 'string' ? layer : layer[0],
+);
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -238,6 +287,25 @@ t.test('a file imports only from its own layer or a lower one', async (t) => {
       .map((imported) => `${file} -> ${imported}`),
   );
   t.strictSame(upward, []);
+});
+
+t.test('docs/architecture.md describes the layers', async (t) => {
+  const described = (layers: Layer[]) => layers.filter((layer) => typeof layer !== 'string');
+  const paths = described([...ENGINE, ...LIBRARY, ...PROGRAMS]).map(([path]) => path);
+  const serverFolders = SOURCES.flatMap((file) => /^server\/[^/]+(?=\/)/.exec(file) ?? []);
+  t.strictSame(
+    [...new Set([...TOP_FOLDERS, ...serverFolders])].filter((folder) => !paths.includes(folder)),
+    [],
+    'each top-level folder, and each folder of the server, has a description',
+  );
+  const groups = { Programs: PROGRAMS, Library: LIBRARY, Engine: ENGINE };
+  const sections = Object.entries(groups).map(([title, layers]) => {
+    const rows = described(layers)
+      .reverse()
+      .map(([path, contents]) => [code(path.endsWith('.ts') ? path : `${path}/`), contents]);
+    return `### ${title}\n\n${table(['path', 'contents'], rows)}`;
+  });
+  checkSection(t, 'tests/tidy.test.ts', 'architecture.md', sections.join('\n\n'));
 });
 
 t.test('time series and sketches use no more of the server than `valkey-ts/module`', async (t) => {
