@@ -27,7 +27,8 @@ const LATE_CHUNKS = {
   search: ['modules/search/module.ts'],
   timeseries: ['modules/timeseries/module.ts'],
   sketches: ['modules/sketches/module.ts'],
-  exec: ['server/program/exec/exec.ts', 'server/program/advice.ts'],
+  exec: ['server/program/advice.ts'],
+  'exec-servers': ['server/program/exec/run-servers.ts'],
   check: ['server/program/check/check.ts'],
   http: ['server/http/http-port.ts'],
   cluster: [
@@ -50,6 +51,7 @@ const ENTRIES = new Set(Object.values(LATE_CHUNKS).flat());
 const LATE_BUILT_INS = /^node:(child_process|tls)$/;
 
 const CORE = 'core';
+const BASE = 'base';
 const REALM = 'realm';
 const sourceAt = (path) => relative('.', path).split(sep).join('/');
 const stdinOf = (contents) => ({ contents, resolveDir: process.cwd() });
@@ -60,17 +62,19 @@ const stdinOf = (contents) => ({ contents, resolveDir: process.cwd() });
  * @param roots - The sources that the loader is asked for. The core exports them; `realm`, if there is that chunk.
  * @param inRealm - Matches the sources of the chunk `realm`. Where the engine needs one too, it has a copy.
  * @param alone - Further chunks, by their entries: each holds all that it imports.
+ * @param launcher - A further root, and its late chunk, which runs without the core. What both need is in the chunk `base`.
  * @returns The option `define` for the loader, and all sources.
  */
 export async function bundleChunks(
   build,
   roots,
-  { alone = {}, inRealm, plugins = [], ...options },
+  { alone = {}, inRealm, launcher, plugins = [], ...options },
 ) {
-  const everything = stdinOf(roots.map((root) => `import './${root}';`).join('\n'));
+  const allRoots = [...roots, ...(launcher ? [launcher.entry] : [])];
+  const everything = stdinOf(allRoots.map((root) => `import './${root}';`).join('\n'));
   const inMemory = { ...COMMON_JS, packages: 'bundle', write: false, metafile: true };
   const { inputs } = (await build({ ...inMemory, stdin: everything, plugins })).metafile;
-  const layout = new Layout(inputs, roots, inRealm);
+  const layout = new Layout(inputs, roots, inRealm, launcher);
   const names = await namesOf(build, layout.exported);
   const files = {};
   const sources = Object.keys(inputs);
@@ -108,15 +112,34 @@ class Layout {
   #homes = new Map();
   #visited = new Set();
 
-  constructor(inputs, roots, inRealm) {
+  constructor(inputs, roots, inRealm, launcher) {
     Object.assign(this, { inputs, inRealm });
     for (const [chunk, entries] of Object.entries(LATE_CHUNKS)) {
       for (const entry of entries) this.#homes.set(entry, chunk);
     }
+    if (launcher) this.#placeLauncher(launcher, roots);
     const top = inRealm ? REALM : CORE;
     this.exported.set(top, new Set(roots));
     for (const root of roots) this.#import(root, top);
+    if (launcher) this.#visit(launcher.entry, launcher.chunk);
     for (const entry of ENTRIES) if (entry in inputs) this.#visit(entry, this.#homes.get(entry));
+  }
+
+  #placeLauncher({ chunk, entry }, roots) {
+    const ofCore = this.#loadedWith(roots);
+    for (const source of this.#loadedWith([entry, ...LATE_CHUNKS[chunk]]))
+      this.#homes.set(source, ofCore.has(source) ? BASE : chunk);
+    this.exported.set(chunk, new Set([entry]));
+  }
+
+  /** These sources, and all that they import other than through an entry. */
+  #loadedWith(sources) {
+    const found = new Set(sources);
+    for (const source of found) {
+      for (const { path, external } of this.inputs[source].imports)
+        if (!external && !ENTRIES.has(path)) found.add(path);
+    }
+    return found;
   }
 
   /** The chunk from which `importer`, a chunk, gets a source. */

@@ -23,7 +23,7 @@ const ALTERNATIVES = {
 const loadFromChunks = {
   name: 'load-from-chunks',
   setup({ onResolve }) {
-    onResolve({ filter: /^\.\/program\/(run|usage|shards\/shards)\.js$/ }, () => ({
+    onResolve({ filter: /^\.\/program\/(run|usage|exec\/exec|shards\/shards)\.js$/ }, () => ({
       path: join(process.cwd(), 'server/program/compiled.ts'),
     }));
     onResolve({ filter: /^\.\/program\/cli\/cli\.js$/ }, () => ({
@@ -52,6 +52,7 @@ export async function bundleProgram() {
   const program = await bundleChunks(build, ['server/program/run.ts'], {
     ...common,
     alone: ALTERNATIVES,
+    launcher: { chunk: 'exec', entry: 'server/program/exec/exec.ts' },
     plugins: [await standIns(build)],
   });
   const start = await build({

@@ -7,7 +7,7 @@ import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
 import { setProcessName } from './program/process-name.js';
 import { keepPipesBlocking } from './program/standard-streams.js';
-import { cliArguments, hasShards, isSwitch, withHelpSwitch } from './program/switches.js';
+import { cliArguments, hasShards, isExec, isSwitch, withHelpSwitch } from './program/switches.js';
 import { setServingFlags } from './program/v8-flags.js';
 
 keepPipesBlocking();
@@ -38,6 +38,7 @@ async function main(given: readonly string[]): Promise<void> {
   const forClient = cliArguments(PROGRAM_NAME, args);
   if (forClient !== undefined) return (await import('./program/cli/cli.js')).cli(forClient);
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
+  if (isExec(args)) return (await import('./program/exec/exec.js')).exec(args.slice(1));
   const launch = await readLaunch();
   const outcome = hasShards(args)
     ? 'shards'

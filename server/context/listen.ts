@@ -43,6 +43,20 @@ export function listenAtOnce(server: net.Server, { host, port }: Endpoint, backl
   else server.listen({ port, host, backlog, ipv6Only: true, exclusive: true });
 }
 
+/** See `Network.listen`. @internal */
+export function listenPaused(
+  address: Endpoint,
+  backlog: number,
+  accept: (accepted: net.Socket) => void,
+): net.Server {
+  const server = net.createServer({ pauseOnConnect: true, noDelay: true });
+  server.on('connection', accept);
+  // The caller sees whether it listens.
+  server.on('error', () => {});
+  listenAtOnce(server, address, backlog);
+  return server;
+}
+
 /** Binds without listening: see `WithBind`. @internal */
 export function bindHandle({ host, port }: Endpoint): BoundHandle | number | undefined {
   const family = host.includes(':') ? 6 : 4;

@@ -9,7 +9,7 @@ import { connect as connectWithTls } from 'node:tls';
 import type { LogWriter } from '../log/log.js';
 import type { Handshake } from '../tls/acceptor.js';
 import type { Tls } from '../tls/tls.js';
-import { type Endpoint, isOwnAddress, listenAtOnce } from './listen.js';
+import { type Endpoint, isOwnAddress, listenPaused } from './listen.js';
 import { isName, lookupError, Resolver } from './resolver.js';
 import type { DnsAnswer } from './system-lookup.js';
 
@@ -38,10 +38,18 @@ export interface Network {
   connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket;
 }
 
+/** Sockets that listened before their server existed. @internal */
+export interface OpenedSockets {
+  /** Gives the socket at this address, if there is one, to the first caller. */
+  take(address: Endpoint, accept: (accepted: net.Socket) => void): net.Server | undefined;
+}
+
 /** The network of the operating system. */
 export class SystemNetwork implements Network {
   readonly tls: Tls;
   readonly resolver: Resolver;
+  /** @internal */
+  opened: OpenedSockets | undefined;
 
   private readonly settings: { readonly bindSourceAddr: string };
   private readonly log: LogWriter | undefined;
@@ -60,12 +68,8 @@ export class SystemNetwork implements Network {
     backlog: number,
     accept: (accepted: net.Socket) => void,
   ): net.Server {
-    const server = net.createServer({ pauseOnConnect: true, noDelay: true });
-    server.on('connection', accept);
-    // The caller sees whether it listens.
-    server.on('error', () => {});
-    listenAtOnce(server, { host, port }, backlog);
-    return server;
+    const address = { host, port };
+    return this.opened?.take(address, accept) ?? listenPaused(address, backlog, accept);
   }
 
   secure(accepted: net.Socket, handshake: Handshake): void {

@@ -51,6 +51,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
   if (sharesDir || !hasDir) config.sharedDir = config.values.dir;
   log.output = plan.openLog?.(config) ?? null;
   const system = new SystemNetwork(new Tls(config, clock, log), config.values, log);
+  system.opened = plan.opened;
   const engine = new Server({
     config,
     clock,

@@ -1,18 +1,15 @@
-/** Parses the options of an in-process server into its plan. Nothing else reads `config`, `emulate`, `modules` or `users`. */
+/** Parses the options of an in-process server into its plan. Only this file and plan-settings.ts read `config`, `emulate`, `modules` and `users`. */
 import type { Command } from '../../datatypes/command/command.js';
 import { SystemRandom } from '../../datatypes/random.js';
-import { check, checkOptions, type Requirement } from '../../protocol/checks.js';
-import { withOwnErrors } from '../../protocol/own-error.js';
-import { Config, type Settings } from '../config/config.js';
-import { parseSettings, type SettingPairs, settingsFor } from '../config/given-settings.js';
+import { checkOptions, type Requirement } from '../../protocol/checks.js';
 import { impliesModules } from '../config/parameters/emulate.js';
-import type { ParameterName } from '../config/parameters/table.js';
 import { builtInModule } from '../modules/code.js';
 import type { ModuleSource } from '../modules/modules.js';
 import type { AnyModule, BuiltInModuleName } from '../modules/names.js';
 import { isHttpUrl } from '../redirect/address.js';
 import type { StartupPlan } from '../startup/plan.js';
 import { SERVER_OPTIONS, type ServerOptions } from './options.js';
+import { type PlannedSettings, planWith, settingsOf } from './plan-settings.js';
 import type { RestSetup } from './web-ports.js';
 
 type PlannedOptions = Pick<ServerOptions, 'config' | 'emulate' | 'modules' | 'replicaOf' | 'users'>;
@@ -25,47 +22,21 @@ const A_TOKEN: Requirement = {
 };
 
 /**
- * @param overrides - Settings that are parsed already, and take priority: those of a command line.
  * @throws {TypeError | RangeError} When a parameter is unknown, or its value is invalid.
  * @internal
  */
 export function planOf(
   options: PlannedOptions,
   commands: readonly Command[],
-  overrides: Settings = new Map(),
+  settings: PlannedSettings = settingsOf(options),
 ): StartupPlan {
-  const { config: given = {}, replicaOf, users = {} } = options;
-  const config = new Config();
-  config.override('save', '');
-  config.merge(overrides);
-  const parameters = [...overrides.keys()] as ParameterName[];
-  const parse = (settings: SettingPairs, kept: readonly ParameterName[]) =>
-    parameters.push(...withOwnErrors(() => parseSettings(config, settings, kept)));
-  // It comes first, because it decides on the names of other parameters.
-  parse(settingsFor(['emulate'], given), parameters.slice());
-  if (!overrides.has('emulate') && (options.emulate || !parameters.includes('emulate')))
-    parse([['emulate', options.emulate ?? defaultEmulate(options)]], []);
-  parse(Object.entries(given), [...overrides.keys(), 'emulate'] as ParameterName[]);
+  const { replicaOf, users = {} } = options;
   // A replica also gets the modules that its primary's `emulate` implies, as it may have another.
   const modules = options.modules?.map(sourceOf) ?? [
     ...(replicaOf?.plan.modules ?? []),
     ...(replicaOf?.engine.context.emulation.profile.modules ?? []).map(sourceOf),
   ];
-  return { commands, config, modules, parameters, users };
-}
-
-/** The plan of one of several servers that share most settings. @internal */
-export function planWith(plan: StartupPlan, settings: SettingPairs): StartupPlan {
-  const config = plan.config.copy();
-  const added = withOwnErrors(() => parseSettings(config, settings, [], plan.isTemporary));
-  return { ...plan, config, parameters: [...plan.parameters, ...added] };
-}
-
-function defaultEmulate({ replicaOf }: PlannedOptions): string {
-  if (replicaOf !== undefined) return replicaOf.engine.context.config.values.emulate;
-  const emulate = process.env.VALKEY_TS_EMULATE || 'valkey';
-  check('start server', 'VALKEY_TS_EMULATE', SERVER_OPTIONS.emulate, emulate);
-  return emulate;
+  return { ...settings, commands, modules, users };
 }
 
 /** The public type leaves out that of a module, which names parts of the engine. Loading checks its contents. */

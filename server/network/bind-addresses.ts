@@ -1,6 +1,7 @@
 /** Turns the words of `bind` and `http-bind` into the IP addresses to listen on. */
 import { systemErrorText } from '../../persistence/strerror.js';
 import { codeOf } from '../../protocol/thrown.js';
+import type { Config } from '../config/config.js';
 import { isOwnAddress } from '../context/listen.js';
 import { isName, lookupError, type Resolver } from '../context/resolver.js';
 import type { LogWriter } from '../log/log.js';
@@ -80,4 +81,17 @@ export function logBindError(
   log.warning(
     `Warning: Could not create server TCP listening socket ${address.text}:${port}: ${call}${systemErrorText(error)}`,
   );
+}
+
+/** Accepted by every system, and reduced to the system's own limit. */
+const MAX_BACKLOG = 32_767;
+
+/**
+ * Node accepts only one connection per iteration of the event loop, so more of them wait than in Valkey. The default is
+ * therefore the system's limit.
+ *
+ * @internal
+ */
+export function backlogOf(config: Config): number {
+  return config.isDefault('tcp-backlog') ? MAX_BACKLOG : config.values.tcpBacklog;
 }

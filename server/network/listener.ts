@@ -12,10 +12,8 @@ import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import { systemError } from '../context/listen.js';
 import { handleOf } from '../context/sockets.js';
+import { backlogOf } from './bind-addresses.js';
 import { Connections, type ConnectionsParts } from './connections.js';
-
-/** Accepted by every system, and reduced to the system's own limit. */
-const MAX_BACKLOG = 32_767;
 
 export interface ListeningAddress {
   /** An IP address. */
@@ -146,13 +144,9 @@ export class Listener {
     }
   }
 
-  /**
-   * The number of connections that may wait to be accepted. Node accepts only one per iteration of the event loop, so
-   * more of them wait than in Valkey. The default is therefore the system's limit.
-   */
+  /** The number of connections that may wait to be accepted. */
   get backlog(): number {
-    const { config } = this.context;
-    return config.isDefault('tcp-backlog') ? MAX_BACKLOG : config.values.tcpBacklog;
+    return backlogOf(this.context.config);
   }
 
   /** The port at which clients reach this server, with TLS or without; 0 if there is none. */

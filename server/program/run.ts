@@ -47,7 +47,6 @@ import { useContainerDefaults } from './container.js';
 import { fitContainer } from './container-memory.js';
 import { Crashes } from './crashes.js';
 import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
-import { exec } from './exec/exec.js';
 import { answerHealthChecks } from './health.js';
 import { openHttpPort } from './http.js';
 import { init } from './init/init.js';
@@ -62,7 +61,7 @@ import { logProgress } from './progress.js';
 import { isSentinel, makeSentinel, useSentinelDefaults } from './sentinel.js';
 import { answerSupervisor } from './shard-node.js';
 import { handleSignals } from './signals.js';
-import { checkedFormat, isExec, isInit } from './switches.js';
+import { checkedFormat, isInit } from './switches.js';
 import { isSupervised, Systemd } from './systemd.js';
 import { announceToExec, explainTakenPort } from './under-exec.js';
 
@@ -71,16 +70,12 @@ const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
 
 /**
  * `serving`: the server runs in this process. `ended`: after an error, a check or `init`, or it has gone to the background. `shards`: the
- * configuration asks for a whole cluster, and nothing was started. `executing`: the command of `exec` is running.
+ * configuration asks for a whole cluster, and nothing was started.
  */
-export type Outcome = 'serving' | 'ended' | 'shards' | 'executing';
+export type Outcome = 'serving' | 'ended' | 'shards';
 
 /** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
 export async function run(given: readonly string[], launch: Launch): Promise<Outcome> {
-  if (isExec(given)) {
-    await exec(given.slice(1));
-    return 'executing';
-  }
   if (isInit(given)) {
     process.exitCode = await init(given.slice(1));
     return 'ended';

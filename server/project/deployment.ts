@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { COMMANDS } from '../commands/index.js';
 import { startNodes } from '../in-process/cluster/start.js';
-import { planOf, planWith } from '../in-process/plan.js';
+import { planOf } from '../in-process/plan.js';
+import { planWith } from '../in-process/plan-settings.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import {

@@ -7,6 +7,7 @@ import type { Config } from '../config/config.js';
 import type { Directives } from '../config/file.js';
 import type { ParameterName } from '../config/parameters/table.js';
 import { StartupFailure } from '../context/failures.js';
+import type { OpenedSockets } from '../context/network.js';
 import type { LogWriter } from '../log/log.js';
 import { loadModules, type PlannedModule } from '../modules/startup.js';
 import type { Server } from '../server.js';
@@ -26,6 +27,8 @@ export interface StartupPlan {
   readonly isTemporary?: boolean;
   /** Set if the server has a log. Otherwise its warnings go to the application. */
   readonly openLog?: (config: Config) => LogWriter;
+  /** Set if the program has opened the server's ports in advance. */
+  readonly opened?: OpenedSockets | undefined;
   /** Prepares the server for a program: called after the modules are loaded, and before users may name commands. */
   readonly extend?: (server: Server) => void;
 }

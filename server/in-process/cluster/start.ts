@@ -7,7 +7,7 @@ import type { StartupPlan } from '../../startup/plan.js';
 import { DEFAULT_SHARDS } from '../data-options.js';
 import { LocalNetwork } from '../network/local-network.js';
 import type { ClusterOptions } from '../options.js';
-import { planWith } from '../plan.js';
+import { planWith } from '../plan-settings.js';
 import { ClusterDirectory } from './cluster-directory.js';
 import { ClusterMember } from './cluster-member.js';
 import { newLayout } from './layout.js';

@@ -2,11 +2,13 @@
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import spawn from 'cross-spawn';
+import { startTimer } from '../../../datatypes/true-timers.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import type { Interrupts } from './interrupts.js';
 import { PROGRAMS } from './programs.js';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;
+const KILL_DELAY_MS = 5000;
 const ASSIGNMENT = /^(\w+)=.*/s;
 
 export interface CommandResult {
@@ -15,13 +17,19 @@ export interface CommandResult {
   readonly hasStarted: boolean;
 }
 
+interface RunningCommand {
+  readonly result: Promise<CommandResult>;
+  /** Ends it with SIGTERM, or with SIGKILL if that takes too long. */
+  readonly stop: () => Promise<CommandResult>;
+}
+
 /** @param tell - Prints why the command cannot be started. */
 export function runCommand(
   [file, ...args]: readonly [string, ...string[]],
   env: NodeJS.ProcessEnv,
   interrupts: Interrupts,
   tell: (text: string) => void,
-): Promise<CommandResult> {
+): RunningCommand {
   const isInTerminal = [0, 1, 2].some(isatty);
   let quits = 0;
   /** A terminal signals the command too, and many programs take a second signal as an order to skip their cleanup. */
@@ -29,7 +37,8 @@ export function runCommand(
     const isOfInterrupt = interrupts.note(signal) && (signal === 'SIGINT' || signal === 'SIGTERM');
     return isInTerminal && (isOfInterrupt || (signal === 'SIGQUIT' && quits++ === 0));
   };
-  return new Promise((resolve) => {
+  let child: ReturnType<typeof spawn> | undefined;
+  const result = new Promise<CommandResult>((resolve) => {
     const fail = (error: unknown) => {
       const isMissing = codeOf(error) === 'ENOENT';
       // The value of an assignment may be a password.
@@ -38,7 +47,6 @@ export function runCommand(
       );
       resolve({ code: isMissing ? 127 : 126, hasStarted: false });
     };
-    let child: ReturnType<typeof spawn> | undefined;
     for (const signal of FORWARDED.filter((name) => name in constants.signals)) {
       process.removeAllListeners(signal);
       process.on(signal, () => hasReachedCommand(signal) || child?.kill(signal));
@@ -49,12 +57,20 @@ export function runCommand(
       return fail(error);
     }
     child.on('error', (error) =>
-      child.pid === undefined || codeOf(error) === 'ENOENT' ? fail(error) : undefined,
+      child?.pid === undefined || codeOf(error) === 'ENOENT' ? fail(error) : undefined,
     );
     child.on('exit', (code, signal) =>
       resolve({ code: code ?? 128 + constants.signals[signal ?? 'SIGKILL'], hasStarted: true }),
     );
   });
+  const stop = () => {
+    if (child?.pid === undefined) return result;
+    tell('stopping the command, which has no server');
+    child.kill('SIGTERM');
+    startTimer(() => child?.kill('SIGKILL'), KILL_DELAY_MS, false);
+    return result;
+  };
+  return { result, stop };
 }
 
 function hintFor(file: string, args: readonly string[]): string {

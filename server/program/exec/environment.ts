@@ -21,16 +21,27 @@ import { addressesIn, isAddressVariable, pointerFor } from '../../redirect/varia
 import type { ExecArguments } from './arguments.js';
 import { writeNodeWrapper } from './node-wrapper.js';
 import { addPrograms } from './programs.js';
-import type { RunningServer } from './servers.js';
+import type { ExecSetup } from './setup.js';
 import { socketPaths } from './sockets.js';
+
+/** Where one entry of `valkey-ts.config.json` is served. */
+export interface ServedPorts {
+  readonly setup: ExecSetup;
+  /** Where it listens because of `--listen`. */
+  readonly sockets: readonly Address[];
+  /** Its first node, and then the others and its Sentinels. */
+  readonly servers: readonly { readonly port: number; readonly tlsPort: number }[];
+  /** The port of the server that one of the described addresses leads to. */
+  portAt(address: Address): number;
+}
 
 const PRELOAD = 'preload.js';
 
 const local = (port: number): Address => ({ host: LOOPBACK_ADDRESS, port });
 
-/** @param run - The run directory, in which this stores the files that the environment refers to. */
+/** The variables name the first server. @param run - The run directory, in which this stores the files that they refer to. */
 export function environmentFor(
-  running: readonly RunningServer[],
+  { servers, setup }: ServedPorts,
   routes: Routes,
   run: string,
   tell: (text: string) => void,
@@ -41,10 +52,9 @@ export function environmentFor(
     return port === undefined || port === NO_SERVER_PORT ? undefined : local(port);
   };
   const env: NodeJS.ProcessEnv = { ...process.env, [ROUTES_VARIABLE]: JSON.stringify(routes) };
-  const { described, nodes } = (running[0] as RunningServer).deployment;
-  const [{ engine, port }] = nodes;
+  const { described, plan } = setup;
   const point = pointerFor(routes.listening !== undefined, described.implied !== undefined);
-  point(env, local(port), served, engine.context.config.path('requirepass'));
+  point(env, local(servers[0]?.port ?? 0), served, plan.config.path('requirepass'));
   const isOurs = ([name]: [string, unknown]) => name === ROUTES_VARIABLE || isAddressVariable(name);
   writeVariables(run, Object.fromEntries(Object.entries(env).filter(isOurs)));
   const flag = preloadFlag(preloadPath(run), run);
@@ -59,13 +69,13 @@ export function environmentFor(
 }
 
 export function routesOf(
-  running: readonly RunningServer[],
+  served: readonly ServedPorts[],
   file: ProjectFile,
   args: ExecArguments,
   run: string,
 ): Routes {
-  const servers = running.flatMap(({ deployment }) => deployment.servers);
-  const sockets = running.flatMap(({ sockets }) => sockets);
+  const servers = served.flatMap((one) => one.servers);
+  const sockets = served.flatMap((one) => one.sockets);
   const tls = servers.flatMap(({ tlsPort }) => (tlsPort === 0 ? [] : addressKey(local(tlsPort))));
   const paths = socketPaths(sockets);
   const restrictions = RESTRICTIONS.filter((name) => args.parameters.includes(name));
@@ -73,10 +83,10 @@ export function routesOf(
   const ports: PortRoute[] = [
     // Clients with a TLS option connect to these too.
     ...servers.map(({ port }) => ({ ...local(port), to: port })),
-    ...running.flatMap(({ deployment, sockets }) =>
-      [...addressesOf(deployment.described), ...(deployment.described.implied ?? []), ...sockets]
+    ...served.flatMap(({ portAt, setup: { described }, sockets }) =>
+      [...addressesOf(described), ...(described.implied ?? []), ...sockets]
         .filter((one) => !(file.listen && isDirect(one)))
-        .map((one) => ({ ...one, to: deployment.serverAt(one).port })),
+        .map((one) => ({ ...one, to: portAt(one) })),
     ),
     // The guard would not recognize the requests of a REST client.
     ...addressesIn(process.env).flatMap(({ address, url }) =>

@@ -1,15 +1,12 @@
-/** Tells the user of `valkey-ts exec` when clients miss its servers, or could reach another one. */
+/** Tells the user of `valkey-ts exec` when clients miss its servers. */
 import { SystemClock } from '../../../datatypes/clock.js';
 import type { Client } from '../../clients/state/client.js';
 import { MemorySocket } from '../../in-process/network/memory-socket.js';
 import type { ValkeyServer } from '../../index.js';
 import type { SocketTransport } from '../../network/socket-transport.js';
-import { type Address, addressKey, distinct, formatAddress } from '../../redirect/address.js';
-import { addressGuard } from '../../redirect/address-guard.js';
 import { REPEATED_FAILURES } from '../../redirect/failed-connections.js';
 import type { Routes } from '../../redirect/routes.js';
 import { type RunEvent, readEvents } from '../../redirect/run-directory.js';
-import { isLocal, isTaken } from './sockets.js';
 
 type Tell = (text: string) => void;
 
@@ -25,37 +22,6 @@ const PASSWORD_HINT =
   'a login was rejected. If it should work, pass --requirepass with that password, or set "config": {"requirepass": ...} or "users" in valkey-ts.config.json';
 const SHARED_HINT =
   'a process used the shared server while workers ran, so it did not see their data. If it is the application under test, start it from each test file instead of globalSetup, or remove --isolate';
-
-/**
- * @param served - All addresses that Node processes are redirected from.
- * @param sockets - Those at which the servers are to listen.
- * @returns The other addresses that are taken, by `addressKey`.
- * @throws {Error} When one of `sockets` is taken.
- */
-export async function checkAddresses(
-  served: readonly Address[],
-  sockets: readonly Address[],
-  tell: Tell,
-): Promise<string[]> {
-  const required = sockets.map(addressKey);
-  const taken: string[] = [];
-  for (const address of distinct([...served, ...sockets]).filter(isLocal)) {
-    const text = formatAddress(address);
-    const isOfOuterRun = addressGuard.outside?.portAt(address) === address.port;
-    if (!(await isTaken(address))) continue;
-    if (required.includes(addressKey(address))) {
-      throw new Error(
-        `cannot listen at ${text}: another process is using it. Stop that server or container, give the tests another address in valkey-ts.config.json, or use --no-listen if all clients run in Node`,
-      );
-    }
-    taken.push(addressKey(address));
-    if (isOfOuterRun) continue;
-    tell(
-      `another process listens at ${text}. A client that is not redirected, such as one outside Node or in an nx task that sets NODE_OPTIONS, would use its data. Only --listen rules this out: stop that process and add the option`,
-    );
-  }
-  return taken;
-}
 
 /** Prints each hint once. */
 export class Hints {

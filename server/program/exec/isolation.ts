@@ -8,42 +8,21 @@ import { type Clock, ManualClock, SystemClock, sleep } from '../../../datatypes/
 import { collectGarbage } from '../../../datatypes/heap.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { Checkpoint } from '../../in-process/checkpoint.js';
-import { planWith } from '../../in-process/plan.js';
+import { planWith } from '../../in-process/plan-settings.js';
 import { startPlanned } from '../../in-process/start.js';
 import { waitUntil } from '../../in-process/wait.js';
 import type { ValkeyServer } from '../../index.js';
 import { distinct } from '../../redirect/address.js';
 import type { PortRoute, Routes } from '../../redirect/routes.js';
-import {
-  acceptRequests,
-  answerWorker,
-  takeRequests,
-  WORKER_POLL_MS,
-} from '../../redirect/worker-servers.js';
+import { answerWorker, takeRequests, WORKER_POLL_MS } from '../../redirect/worker-servers.js';
 import { watchSharedUse } from './hints.js';
 import type { RunReport } from './run-report.js';
 import { onTimeline, type RunningServer, showTrueSettings } from './servers.js';
-import type { ExecSetup } from './setup.js';
 import { socketPaths } from './sockets.js';
 
 /** The parameters that a copy does not take from the shared server. */
 const OWN_PARAMETERS = /^(bind|dir|http-port|port|unixsocket)$/;
 const MAX_GARBAGE_BYTES = 64 * 1024 * 1024;
-
-/** @throws {Error} When workers cannot have a copy of this server. */
-export function checkIsolation({ described, keepsData, options, plan }: ExecSetup): void {
-  const { replicaof, restToken, tlsPort } = plan.config.values;
-  const [obstacle] = [
-    keepsData && '--dir, because the data of workers is discarded',
-    described.sentinel && 'a Sentinel',
-    (options.shards ?? options.replicas) !== undefined &&
-      'a cluster. To check hash slots, use --require-same-slot yes',
-    replicaof !== '' && 'replicaof',
-    tlsPort !== 0 && 'tls-port, which leads to the shared server',
-    restToken.length > 0 && 'the REST API, which leads to the shared server',
-  ].filter(Boolean);
-  if (obstacle) throw new Error(`Cannot combine --isolate with ${obstacle}`);
-}
 
 /**
  * @param watch - Called for each new server.
@@ -94,7 +73,6 @@ export function serveWorkers(
     collectGarbage();
     garbageBytes = 0;
   };
-  acceptRequests(run);
   new SystemClock({ keepsAlive: false }).every(
     () => WORKER_POLL_MS,
     () => {
@@ -107,7 +85,7 @@ export function serveWorkers(
 
 /** @param copies - The servers of the worker, to which this adds one. */
 async function startCopy(
-  { deployment, setup }: RunningServer,
+  { deployment, plan: sharedPlan, setup }: RunningServer,
   dir: string,
   copies: ValkeyServer[],
 ): Promise<void> {
@@ -115,7 +93,7 @@ async function startCopy(
   while (shared.lifetime.pendingRestarts > 0)
     await sleep(shared.lifetime.outageClock, WORKER_POLL_MS);
   const { clock, engine: original } = shared;
-  const plan = planWith(onTimeline(setup.plan, copies), Object.entries({ dir, 'http-port': 0 }));
+  const plan = planWith(onTimeline(sharedPlan, copies), Object.entries({ dir, 'http-port': 0 }));
   const options = { ...setup.options, clock: copyOfClock(clock), data: {}, port: 0 };
   // A log lasts until the process exits, so copies share one.
   const { server, ready } = startPlanned({ ...plan, openLog: () => original.context.log }, options);

@@ -11,6 +11,13 @@ export interface ListenPlan extends ListedPorts {
   readonly sockets: readonly Address[];
 }
 
+export interface PlannedServer {
+  readonly setup: ExecSetup;
+  readonly listening: ListenPlan;
+  /** Whether it runs without its sockets if another process has one of them. */
+  readonly isOptional: boolean;
+}
+
 export const WITHOUT_LISTEN: ListenPlan = { sockets: [], nodePorts: [], sentinelPorts: [] };
 
 export function listenPlanFor(setup: ExecSetup): ListenPlan {

@@ -1,22 +1,34 @@
 /** Starts and stops the servers of `valkey-ts exec`. They run in its own process, so none can outlive it. */
 
+import { resolve } from 'node:path';
 import { SystemClock } from '../../../datatypes/clock.js';
-import { byteString } from '../../../protocol/bytes/bytes.js';
-import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
+import { systemErrorText } from '../../../persistence/strerror.js';
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { codeOf } from '../../../protocol/thrown.js';
+import { COMMANDS } from '../../commands/index.js';
+import type { Config } from '../../config/config.js';
 import { warnOfUnusedSettings } from '../../config/startup-checks.js';
+import { planOf } from '../../in-process/plan.js';
 import { restore } from '../../in-process/restore.js';
 import type { ValkeyServer } from '../../index.js';
+import type { LogWriter } from '../../log/log.js';
+import { builtInNamed } from '../../modules/names.js';
+import { importModules } from '../../modules/startup.js';
 import { bindAddress } from '../../network/bind-addresses.js';
+import { openUnixSocket } from '../../network/open-ports.js';
 import { Deployment } from '../../project/deployment.js';
-import { type Address, formatAddress, hostKey } from '../../redirect/address.js';
+import { type Address, addressKey, formatAddress, hostKey } from '../../redirect/address.js';
 import { markDown } from '../../redirect/run-directory.js';
 import { optionalLogins } from '../../redirect/variables.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { provideModuleApi } from '../module-api.js';
+import { makeLog } from '../program-log.js';
+import type { ExecArguments } from './arguments.js';
 import { addClockCommand } from './clock-command.js';
+import type { ServedPorts } from './environment.js';
 import type { ListenPlan } from './listen-plan.js';
 import { type ExecSetup, failureOf } from './setup.js';
-import { listenAt } from './sockets.js';
+import { ipsOf, isWithoutIpv6 } from './sockets.js';
 
 /** Parameters that concern the process of the standalone server. */
 const NOT_APPLIED = [
@@ -29,11 +41,29 @@ const NOT_APPLIED = [
   'syslog-enabled',
 ] as const;
 
-export interface RunningServer {
+export interface RunningServer extends ServedPorts {
   readonly deployment: Deployment;
-  /** Where it listens because of `--listen`. */
-  readonly sockets: readonly Address[];
-  readonly setup: ExecSetup;
+  readonly plan: StartupPlan;
+}
+
+/** Adds the commands, the modules and the log to the settings of a server. */
+export async function planFor(
+  { described, moduleDir, plan: settings }: ExecSetup,
+  { directives }: ExecArguments,
+): Promise<StartupPlan> {
+  const plan = planOf(described.options, COMMANDS, settings);
+  const lines = directives.loadmodule.map(([path = '', ...words]) => [
+    builtInNamed(path) ? path : byteString(resolve(moduleDir, fromByteString(path))),
+    ...words,
+  ]);
+  const imported = await importModules(plan.config, lines, provideModuleApi);
+  return { ...plan, directives, modules: [...imported, ...plan.modules], openLog };
+}
+
+function openLog(config: Config): LogWriter {
+  const log = makeLog(config.values, new SystemClock(), undefined, 'stderr');
+  config.onChange('loglevel', () => log.updateLevel());
+  return log;
 }
 
 /**
@@ -42,14 +72,15 @@ export interface RunningServer {
  */
 export async function startServers(
   setup: ExecSetup,
+  plan: StartupPlan,
   listening: ListenPlan,
   timeline: ValkeyServer[],
 ): Promise<RunningServer> {
   const { described, keepsData, options } = setup;
   const { sockets } = listening;
   try {
-    const plan = onTimeline(setup.plan, keepsData ? null : timeline);
-    const deployment = new Deployment(described, options, plan, listening);
+    const timed = onTimeline(plan, keepsData ? null : timeline);
+    const deployment = new Deployment(described, options, timed, listening);
     await deployment.ready;
     warnOfIgnoredSettings(deployment.nodes[0], listening);
     for (const server of deployment.servers) {
@@ -62,9 +93,28 @@ export async function startServers(
     }
     if (keepsData) saveReplicas(deployment);
     else timeline.push(...deployment.servers);
-    return { deployment, setup, sockets };
+    const portAt = (address: Address) => deployment.serverAt(address).port;
+    return { deployment, plan, portAt, servers: deployment.servers, setup, sockets };
   } catch (cause) {
     throw failureOf(described, cause);
+  }
+}
+
+/** Opens those sockets of a local address that the server does not have yet. @throws {Error} When it cannot. */
+async function listenAt({ engine, tlsPort }: ValkeyServer, address: Address): Promise<void> {
+  const { context, listener } = engine;
+  const { port } = address;
+  try {
+    if (port === 0) return await openUnixSocket(context, listener, address.host);
+    for (const host of ipsOf(address)) {
+      if (listener.tcpSockets.some((one) => one.host === host && one.port === port)) continue;
+      await listener.bindSoon({ host, port, isSecure: port === tlsPort }).catch((error) => {
+        if (!isWithoutIpv6(host, error)) throw error;
+      });
+    }
+  } catch (cause) {
+    const reason = codeOf(cause) ? systemErrorText(cause) : (cause as Error).message;
+    throw new Error(`cannot listen at ${addressKey(address)}: ${reason}`, { cause });
   }
 }
 
@@ -126,12 +176,6 @@ export function showTrueSettings(
   engine.listener.fixedBy =
     "exec has given the server's addresses to its command, so they cannot change";
   config.override('unixsocket', byteString(sockets.find((one) => one.port === 0)?.host ?? ''));
-}
-
-/** Where a client outside the run can connect. It has no password, because it is printed. */
-export function addressTextOf({ deployment }: RunningServer): string {
-  const [{ engine, port }] = deployment.nodes;
-  return `redis://${LOOPBACK_ADDRESS}:${port}${engine.cluster === null ? '' : ' (cluster)'}`;
 }
 
 export function consoleUrlOf({ deployment }: RunningServer): string | undefined {

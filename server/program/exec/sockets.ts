@@ -2,14 +2,19 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import { getSystemErrorName } from 'node:util';
-import { systemErrorText } from '../../../persistence/strerror.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { bindHandle } from '../../context/listen.js';
-import type { ValkeyServer } from '../../index.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../network/bind-addresses.js';
-import { openUnixSocket } from '../../network/open-ports.js';
-import { type Address, addressKey, isLocalhost, realPath } from '../../redirect/address.js';
+import {
+  type Address,
+  addressKey,
+  distinct,
+  formatAddress,
+  isLocalhost,
+  realPath,
+} from '../../redirect/address.js';
+import { addressGuard } from '../../redirect/address-guard.js';
 
 const IPV6_LOOPBACK = '::1';
 const PROBE_TIMEOUT_MS = 1000;
@@ -24,12 +29,17 @@ export function socketPaths(addresses: readonly Address[]): string[] {
   return addresses.flatMap(({ host, port }) => (port === 0 ? [host, realPath(host)] : []));
 }
 
-function ipsOf(address: Address): string[] {
+export function ipsOf(address: Address): string[] {
   return isLocalhost(address) ? [LOOPBACK_ADDRESS, IPV6_LOOPBACK] : [address.host];
 }
 
+/** Whether a failure to listen at one of `ipsOf` only means that the system has no IPv6. */
+export function isWithoutIpv6(host: string, error: unknown): boolean {
+  return host === IPV6_LOOPBACK && UNAVAILABLE_ADDRESS_CODES.includes(codeOf(error));
+}
+
 /** Whether another process listens at a local address. Nothing is sent to it. */
-export async function isTaken(address: Address): Promise<boolean> {
+async function isTaken(address: Address): Promise<boolean> {
   const { port } = address;
   if (port === 0) return acceptsConnection({ path: address.host });
   // Other systems allow binding a loopback address beside a wildcard listener.
@@ -64,21 +74,33 @@ async function acceptsConnection(target: net.NetConnectOpts): Promise<boolean> {
   }
 }
 
-/** Opens those sockets of a local address that the server does not have yet. @throws {Error} When it cannot. */
-export async function listenAt({ engine, tlsPort }: ValkeyServer, address: Address): Promise<void> {
-  const { context, listener } = engine;
-  const { port } = address;
-  try {
-    if (port === 0) return await openUnixSocket(context, listener, address.host);
-    for (const host of ipsOf(address)) {
-      if (listener.tcpSockets.some((one) => one.host === host && one.port === port)) continue;
-      await listener.bindSoon({ host, port, isSecure: port === tlsPort }).catch((error) => {
-        if (host !== IPV6_LOOPBACK || !UNAVAILABLE_ADDRESS_CODES.includes(codeOf(error)))
-          throw error;
-      });
+/**
+ * @param served - All addresses that Node processes are redirected from.
+ * @param sockets - Those at which the servers are to listen.
+ * @returns The other addresses that are taken, by `addressKey`.
+ * @throws {Error} When one of `sockets` is taken.
+ */
+export async function checkAddresses(
+  served: readonly Address[],
+  sockets: readonly Address[],
+  tell: (text: string) => void,
+): Promise<string[]> {
+  const required = sockets.map(addressKey);
+  const taken: string[] = [];
+  for (const address of distinct([...served, ...sockets]).filter(isLocal)) {
+    const text = formatAddress(address);
+    const isOfOuterRun = addressGuard.outside?.portAt(address) === address.port;
+    if (!(await isTaken(address))) continue;
+    if (required.includes(addressKey(address))) {
+      throw new Error(
+        `cannot listen at ${text}: another process is using it. Stop that server or container, give the tests another address in valkey-ts.config.json, or use --no-listen if all clients run in Node`,
+      );
     }
-  } catch (cause) {
-    const reason = codeOf(cause) ? systemErrorText(cause) : (cause as Error).message;
-    throw new Error(`cannot listen at ${addressKey(address)}: ${reason}`, { cause });
+    taken.push(addressKey(address));
+    if (isOfOuterRun) continue;
+    tell(
+      `another process listens at ${text}. A client that is not redirected, such as one outside Node or in an nx task that sets NODE_OPTIONS, would use its data. Only --listen rules this out: stop that process and add the option`,
+    );
   }
+  return taken;
 }

@@ -1,0 +1,52 @@
+/** The settings in the plan of an in-process server. `exec` checks them before it loads the engine, so this file must not import that. */
+import { check } from '../../protocol/checks.js';
+import { withOwnErrors } from '../../protocol/own-error.js';
+import { Config, type Settings } from '../config/config.js';
+import { parseSettings, type SettingPairs, settingsFor } from '../config/given-settings.js';
+import type { ParameterName } from '../config/parameters/table.js';
+import type { StartupPlan } from '../startup/plan.js';
+import { DATA_OPTIONS } from './data-options.js';
+import type { ServerOptions } from './options.js';
+
+/** @internal */
+export type PlannedSettings = Pick<StartupPlan, 'config' | 'isTemporary' | 'parameters'>;
+
+type SettingOptions = Pick<ServerOptions, 'config' | 'emulate' | 'replicaOf'>;
+
+/**
+ * @param overrides - Settings that are parsed already, and take priority: those of a command line.
+ * @throws {TypeError | RangeError} When a parameter is unknown, or its value is invalid.
+ * @internal
+ */
+export function settingsOf(
+  options: SettingOptions,
+  overrides: Settings = new Map(),
+): PlannedSettings {
+  const { config: given = {} } = options;
+  const config = new Config();
+  config.override('save', '');
+  config.merge(overrides);
+  const parameters = [...overrides.keys()] as ParameterName[];
+  const parse = (settings: SettingPairs, kept: readonly ParameterName[]) =>
+    parameters.push(...withOwnErrors(() => parseSettings(config, settings, kept)));
+  // It comes first, because it decides on the names of other parameters.
+  parse(settingsFor(['emulate'], given), parameters.slice());
+  if (!overrides.has('emulate') && (options.emulate || !parameters.includes('emulate')))
+    parse([['emulate', options.emulate ?? defaultEmulate(options)]], []);
+  parse(Object.entries(given), [...overrides.keys(), 'emulate'] as ParameterName[]);
+  return { config, parameters };
+}
+
+/** The plan of one of several servers that share most settings. @internal */
+export function planWith<Plan extends PlannedSettings>(plan: Plan, settings: SettingPairs): Plan {
+  const config = plan.config.copy();
+  const added = withOwnErrors(() => parseSettings(config, settings, [], plan.isTemporary));
+  return { ...plan, config, parameters: [...plan.parameters, ...added] };
+}
+
+function defaultEmulate({ replicaOf }: SettingOptions): string {
+  if (replicaOf !== undefined) return replicaOf.engine.context.config.values.emulate;
+  const emulate = process.env.VALKEY_TS_EMULATE || 'valkey';
+  check('start server', 'VALKEY_TS_EMULATE', DATA_OPTIONS.emulate, emulate);
+  return emulate;
+}

@@ -1,0 +1,135 @@
+/** All servers of one `valkey-ts exec`, from their startup to the exit code of the run. Importing this loads the engine. */
+
+import { loopIterations } from '../../../datatypes/event-loop.js';
+import { reportFolder, tell } from '../../in-process/report/failures.js';
+import type { ValkeyServer } from '../../index.js';
+import { bufferStandardStreams } from '../../log/standard-output.js';
+import type { Routes } from '../../redirect/routes.js';
+import { readEvents } from '../../redirect/run-directory.js';
+import type { StartupPlan } from '../../startup/plan.js';
+import type { ExecArguments } from './arguments.js';
+import { withClusterNames } from './cluster-names.js';
+import type { CommandResult } from './command.js';
+import type { EarlySockets } from './early-sockets.js';
+import type { ServedPorts } from './environment.js';
+import { Hints } from './hints.js';
+import type { Interrupts } from './interrupts.js';
+import { serveWorkers } from './isolation.js';
+import { type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
+import { RunReport } from './run-report.js';
+import {
+  consoleUrlOf,
+  planFor,
+  prepareOutages,
+  type RunningServer,
+  saveAll,
+  startServers,
+} from './servers.js';
+import { RejectionSummary } from './summary.js';
+import { warmUp } from './warm-up.js';
+
+const NO_WORKERS =
+  '--isolate had no effect: the command started no worker of jest, vitest, mocha --parallel or node --test';
+
+export class RunServers {
+  readonly running: readonly RunningServer[];
+  private readonly args: ExecArguments;
+  private readonly run: string;
+  private readonly hints: Hints;
+  private readonly summary = new RejectionSummary();
+  private readonly report: RunReport | null;
+  private workerCount: (() => number) | undefined;
+  private stopBuffering = (): void => {};
+
+  /**
+   * @param opened - Where each server listens already, if `early` has opened its ports.
+   * @throws {Error} When a server cannot start.
+   */
+  static async start(
+    planned: readonly PlannedServer[],
+    args: ExecArguments,
+    run: string,
+    early: EarlySockets,
+    opened: readonly ServedPorts[] | undefined,
+  ): Promise<RunServers> {
+    const plans: StartupPlan[] = [];
+    for (const { setup } of planned) plans.push({ ...(await planFor(setup, args)), opened: early });
+    const running: RunningServer[] = [];
+    const timeline: ValkeyServer[] = [];
+    for (const [i, { isOptional, listening, setup }] of planned.entries()) {
+      const plan = plans[i] as StartupPlan;
+      const nodePorts = opened?.[i]?.servers.map(({ port }) => port) ?? listening.nodePorts;
+      // A run that started at the same time may have taken an address since the check.
+      const withoutSockets = (error: Error) => {
+        if (opened || !isOptional || !/listen|in use/.test(error.message)) throw error;
+        tell(`${error.message}. That server uses a free port instead`);
+        return startServers(setup, plan, WITHOUT_LISTEN, timeline);
+      };
+      const started = startServers(setup, plan, { ...listening, nodePorts }, timeline);
+      running.push(await started.catch(withoutSockets));
+    }
+    return new RunServers(running, args, run);
+  }
+
+  private constructor(running: readonly RunningServer[], args: ExecArguments, run: string) {
+    this.running = running;
+    this.args = args;
+    this.run = run;
+    this.hints = new Hints(run, tell);
+    running.flatMap(({ deployment }) => deployment.servers).forEach(this.watch);
+    this.report = reportFolder() === '' ? null : new RunReport(running, tell);
+  }
+
+  private readonly watch = (server: ValkeyServer): void => {
+    server.lifetime.forEachEngine(() => {
+      this.hints.watch(server);
+      const { observers } = server.engine.context.rejections;
+      observers.push((one) => this.summary.add({ ...one, count: 1 }));
+    });
+    prepareOutages(server, this.run);
+  };
+
+  /** For a command that has waited for the engine: prints the consoles' URLs, and adds the names of clusters to its routes. */
+  prepare(routes: Routes): Promise<Routes> {
+    for (const url of this.running.flatMap((one) => consoleUrlOf(one) ?? []))
+      tell(`the console is at ${url}`);
+    return withClusterNames(routes, this.running, this.run);
+  }
+
+  /** Call it when the command has been started. */
+  serve(routes: Routes): void {
+    const { args, report, run, running } = this;
+    if (args.isolates)
+      this.workerCount = serveWorkers(running, routes, run, this.watch, tell, report);
+    this.stopBuffering = bufferStandardStreams();
+    warmUp(running.flatMap(({ deployment }) => deployment.nodes)).catch((error: Error) =>
+      tell(`the warm-up failed, so the first requests may be slow: ${error.message}`),
+    );
+  }
+
+  /** Prints the hints, and stops the servers. @returns The exit code of the run. */
+  async finish(
+    { code, hasStarted }: CommandResult,
+    routes: Routes,
+    interrupts: Interrupts,
+  ): Promise<number> {
+    const { args, hints } = this;
+    // The last client may not have been accepted yet.
+    await loopIterations(2);
+    await interrupts.waitForClients(() => hints.hasClients, tell);
+    // The last messages are worth waiting for, as nobody needs the servers anymore.
+    this.stopBuffering();
+    const events = readEvents(this.run);
+    if (hasStarted) hints.finish(events, routes, code);
+    if (this.workerCount?.() === 0) tell(NO_WORKERS);
+    const summary = this.summary.finish(events);
+    const isRejected = args.failsOnRejections && summary !== '';
+    if (hasStarted && (code !== 0 || isRejected))
+      this.report?.write(args.command[0], `The command exited with code ${code}.\n${summary}`);
+    const isSaved = await saveAll(this.running, tell);
+    if (summary !== '') tell(summary);
+    if (!isSaved) tell('the data could not be saved');
+    if (isRejected && code === 0) tell('the run fails because of --strict');
+    return code || Number(isRejected || !isSaved);
+  }
+}
