@@ -12,8 +12,32 @@ import { createRequire } from 'node:module';
 import { basename, isAbsolute, join, relative, sep } from 'node:path';
 import { CHUNK, COMMON_JS } from './options.mjs';
 
-/** The entries of each late chunk. A source that several chunks need goes to the first of them. */
+/** The entries of each late chunk. */
 const LATE_CHUNKS = {
+  load: [
+    'persistence/rdb-file.ts',
+    'persistence/rdb-load.ts',
+    'server/persistence/aof-load.ts',
+    'server/replication/replica/disk-load.ts',
+    'server/replication/replica/diskless-load.ts',
+    'server/replication/replica/rdb-channel.ts',
+  ],
+  'module-host': [
+    'server/modules/guard.ts',
+    'server/modules/guarded-host.ts',
+    'server/modules/host.ts',
+    'server/modules/import-file.ts',
+    'server/modules/scheduler.ts',
+  ],
+  tls: ['server/tls/acceptor.ts', 'server/tls/materials.ts', 'server/tls/user-names.ts'],
+  threads: ['server/io-threads/io-threads.ts'],
+  reports: [
+    'server/commands/command-docs.ts',
+    'server/info/latency-doctor.ts',
+    'server/info/latency-graph.ts',
+    'server/info/lolwut.ts',
+    'server/info/memory-doctor.ts',
+  ],
   lua: [
     'scripting/lua-engine.ts',
     'scripting/library/libraries.ts',
@@ -35,6 +59,12 @@ const LATE_CHUNKS = {
     'server/cluster/cluster.ts',
     'server/cluster/redirects.ts',
     'server/cluster/slot-migration/migrations.ts',
+    'server/cluster/effects.ts',
+    'server/cluster/own-settings.ts',
+    'server/cluster/slot-stats.ts',
+    'cluster/administration.ts',
+    'cluster/failure-detection.ts',
+    'cluster/handshake.ts',
     'cluster/new-cluster.ts',
     'cluster/saved-state.ts',
   ],
@@ -45,6 +75,17 @@ const LATE_CHUNKS = {
     'replication/sentinel/hellos.ts',
   ],
   init: ['server/program/init/init.ts'],
+};
+/**
+ * The earlier chunks whose sources a chunk shares, and which it therefore loads. Any other source that two chunks need goes to
+ * the core, so that a small file does not make one feature load another.
+ */
+const BUILDS_ON = {
+  check: ['load', 'exec'],
+  'exec-servers': ['exec'],
+  init: ['exec', 'exec-servers'],
+  search: ['json'],
+  versions: ['redis'],
 };
 const ENTRIES = new Set(Object.values(LATE_CHUNKS).flat());
 /** Node's own modules that take long to load, and that few servers need. They are treated like entries. */
@@ -117,7 +158,9 @@ class Layout {
     for (const [chunk, entries] of Object.entries(LATE_CHUNKS)) {
       for (const entry of entries) this.#homes.set(entry, chunk);
     }
-    if (launcher) this.#placeLauncher(launcher, roots);
+    const ofCore = this.#loadedWith(roots);
+    this.#placeShared(ofCore);
+    if (launcher) this.#placeLauncher(launcher, ofCore);
     const top = inRealm ? REALM : CORE;
     this.exported.set(top, new Set(roots));
     for (const root of roots) this.#import(root, top);
@@ -125,8 +168,22 @@ class Layout {
     for (const entry of ENTRIES) if (entry in inputs) this.#visit(entry, this.#homes.get(entry));
   }
 
-  #placeLauncher({ chunk, entry }, roots) {
-    const ofCore = this.#loadedWith(roots);
+  /** Applies `BUILDS_ON`. @param ofCore - Gets the sources that go to the core. */
+  #placeShared(ofCore) {
+    const owners = new Map();
+    for (const [chunk, entries] of Object.entries(LATE_CHUNKS)) {
+      for (const source of this.#loadedWith(entries.filter((entry) => entry in this.inputs))) {
+        if (ofCore.has(source)) continue;
+        if (!owners.has(source)) owners.set(source, chunk);
+        else if (!BUILDS_ON[chunk]?.includes(owners.get(source))) {
+          this.#homes.set(source, CORE);
+          ofCore.add(source);
+        }
+      }
+    }
+  }
+
+  #placeLauncher({ chunk, entry }, ofCore) {
     for (const source of this.#loadedWith([entry, ...LATE_CHUNKS[chunk]]))
       this.#homes.set(source, ofCore.has(source) ? BASE : chunk);
     this.exported.set(chunk, new Set([entry]));
