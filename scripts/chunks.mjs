@@ -52,6 +52,7 @@ const LATE_CHUNKS = {
   timeseries: ['modules/timeseries/module.ts'],
   sketches: ['modules/sketches/module.ts'],
   exec: ['server/program/advice.ts'],
+  'warm-up': ['server/program/warm-up.ts'],
   'exec-servers': ['server/program/exec/run-servers.ts'],
   check: ['server/program/check/check.ts'],
   http: ['server/http/http-port.ts'],
@@ -82,8 +83,8 @@ const LATE_CHUNKS = {
  */
 const BUILDS_ON = {
   check: ['load', 'exec'],
-  'exec-servers': ['exec'],
-  init: ['exec', 'exec-servers'],
+  'exec-servers': ['exec', 'warm-up'],
+  init: ['exec', 'warm-up', 'exec-servers'],
   search: ['json'],
   versions: ['redis'],
 };

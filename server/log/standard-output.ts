@@ -15,14 +15,30 @@ const NAMES = ['stdout', 'stderr'] as const;
 /** A stream keeps its output, so that all who write to it share one buffer and one order. */
 type StandardStream = NodeJS.WriteStream & { logOutput?: LogOutput };
 
-export function standardOutput(name: StreamName): LogOutput {
+/** @param start - Gets the thread, if the stream needs one. */
+export function standardOutput(
+  name: StreamName,
+  // Standard error is rarely written.
+  start = (thread: WriterThread): void => (name === 'stdout' ? thread.start() : undefined),
+): LogOutput {
   const stream: StandardStream = process[name];
   if (stream.logOutput === undefined) {
-    const output = open(name);
+    const output = open(name, start);
     output.onLost = (count) => output.write(`${count} messages could not be written.\n`);
     stream.logOutput = output;
   }
   return stream.logOutput;
+}
+
+/** Call it before the first line of a server. @returns The function to call when its startup has ended. */
+export function postponeLogThread(): () => void {
+  let resume = (): void => {};
+  // At exit, a blocked thread of Node's pool must be interrupted.
+  if (process.platform !== 'linux' || process.versions.bun || process.versions.deno) return resume;
+  standardOutput('stdout', (thread) => {
+    resume = thread.postpone();
+  });
+  return resume;
 }
 
 /**
@@ -48,14 +64,13 @@ export function bufferStandardStreams(): () => void {
   };
 }
 
-function open(name: StreamName): LogOutput {
+function open(name: StreamName, start: (thread: WriterThread) => void): LogOutput {
   const shared = name === 'stdout' ? 1 : 2;
   const own = mayBlock(shared, process[name]) ? reopened(shared) : shared;
   if (own === null) {
     const thread = new WriterThread(shared);
     const output = new ThreadOutput(thread);
-    // Standard error is rarely written.
-    if (name === 'stdout') thread.start();
+    start(thread);
     return output;
   }
   const output = new LogOutput((bytes) => writeSync(own, bytes));

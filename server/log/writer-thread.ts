@@ -3,15 +3,20 @@
  *
  * The mode of an inherited descriptor is shared with other processes, so it must not be switched, and they may switch it at any
  * time. Node has no write that ignores the mode. Its thread pool does not help: it reports to the event loop, which has
- * stopped when the last lines are written. So the bytes go through a ring in shared memory.
+ * stopped when the last lines are written. So the bytes go through a ring in shared memory. Only the lines of startup
+ * may take the pool: see `postpone`.
  */
-import { closeSync, constants, openSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, readdirSync, writeSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import { startTimer } from '../../datatypes/true-timers.js';
+import { PoolWriter } from './pool-writer.js';
 
 /** A power of two, because the counters wrap around. */
 const RING_BYTES = 256 * 1024;
 /** A reader that keeps up has a line before the server continues, and so before a reply or a `kill -9`. */
 const HANDOVER_MS = 5;
+/** After `postpone`, the first clients come before the thread. */
+const START_DELAY_MS = 100;
 const MAX_STARTUP_MS = 5000;
 const MAX_INTERRUPT_MS = 500;
 const LINE_FEED = 10;
@@ -29,7 +34,7 @@ try {
 } catch {}
 const isUsed = Atomics.compareExchange(words, ${STATE}, ${STARTING}, ${WRITING}) === ${STARTING};
 Atomics.notify(words, ${STATE});
-for (let written = 0, retryMs = 1; isUsed; ) {
+for (let written = Atomics.load(words, ${WRITTEN}), retryMs = 1; isUsed; ) {
   Atomics.wait(words, ${ADDED}, written);
   const from = written & ${RING_BYTES - 1};
   const to = from + ((Atomics.load(words, ${ADDED}) - written) | 0);
@@ -54,9 +59,44 @@ export class WriterThread {
   private readonly ring = new Uint8Array(new SharedArrayBuffer(RING_BYTES));
   private readonly words = new Int32Array(new SharedArrayBuffer(16));
   private isStarted = false;
+  private isPostponed = false;
+  private readonly pool: PoolWriter;
+  /** The value of `WRITTEN` after the pool last took bytes. */
+  private poolEnd = 0;
 
   constructor(descriptor: number) {
     this.descriptor = descriptor;
+    this.pool = new PoolWriter(descriptor, () => this.takeForPool());
+  }
+
+  /** Leaves the ring to the thread pool until the returned function is called. Starting a thread costs as much as Node's own startup. */
+  postpone(): () => void {
+    this.isPostponed = true;
+    return () => {
+      this.isPostponed = false;
+      startTimer(() => this.startAfterPool(), START_DELAY_MS, false);
+    };
+  }
+
+  /** Lines keep their order, so the thread waits for the pool. */
+  private startAfterPool(): void {
+    if (this.pool.isIdle) this.start();
+    else startTimer(() => this.startAfterPool(), START_DELAY_MS, false);
+  }
+
+  private takeForPool(): Uint8Array | null {
+    if (this.isStarted || this.waitingBytes === 0) return null;
+    const bytes = this.waiting();
+    this.poolEnd = Atomics.load(this.words, ADDED);
+    Atomics.store(this.words, WRITTEN, this.poolEnd);
+    return bytes;
+  }
+
+  /** A copy of the bytes in the ring. */
+  private waiting(): Buffer {
+    const { ring, waitingBytes, words } = this;
+    const from = Atomics.load(words, WRITTEN) & (RING_BYTES - 1);
+    return Buffer.concat([ring.subarray(from), ring], waitingBytes);
   }
 
   /** The first write calls this. By then, the process may be out of the descriptors that a thread needs. */
@@ -84,7 +124,8 @@ export class WriterThread {
 
   /** A `WriteNow`. Where it can, it takes whole lines, so that those of other processes do not split them. */
   write(bytes: Uint8Array): number {
-    this.start();
+    if (this.isPostponed) this.pool.wake();
+    else if (this.pool.isIdle) this.start();
     const { ring, words } = this;
     if (this.state === UNUSED) return writeSync(this.descriptor, bytes);
     const waiting = this.waitingBytes;
@@ -107,12 +148,22 @@ export class WriterThread {
 
   /** Whether bytes are waiting for the reader. */
   get isBusy(): boolean {
+    return this.isThreadBusy || this.mayPoolBlock;
+  }
+
+  private get isThreadBusy(): boolean {
     return this.state === WRITING && this.waitingBytes > 0;
+  }
+
+  /** If the thread has written later bytes, the reader has made room for the pool's too. */
+  private get mayPoolBlock(): boolean {
+    return this.pool.isWriting && Atomics.load(this.words, WRITTEN) === this.poolEnd;
   }
 
   /** Blocks until the thread runs, if it has something to write. */
   awaitStartup(): void {
     if (this.waitingBytes === 0) return;
+    this.start();
     Atomics.wait(this.words, STATE, STARTING, MAX_STARTUP_MS);
     this.doWithout(`it has not started within ${MAX_STARTUP_MS} ms`);
   }
@@ -126,8 +177,12 @@ export class WriterThread {
   interrupt(): boolean {
     if (!this.isBusy) return true;
     const id = Atomics.load(this.words, THREAD_ID);
-    if (id === 0 || !replaceByNull(this.descriptor)) return false;
+    const { mayPoolBlock } = this;
+    if ((id === 0 && this.isThreadBusy) || !replaceByNull(this.descriptor)) return false;
     process.on('SIGURG', () => {});
+    if (mayPoolBlock && !signalAllThreads()) return false;
+    // Its write has ended, or is about to.
+    this.pool.isWriting = false;
     for (let waitedMs = 0; this.isBusy && waitedMs < MAX_INTERRUPT_MS; waitedMs += HANDOVER_MS) {
       process.kill(id, 'SIGURG');
       Atomics.wait(this.words, WRITTEN, Atomics.load(this.words, WRITTEN), HANDOVER_MS);
@@ -146,8 +201,19 @@ export class WriterThread {
   /** Does nothing once the thread runs. */
   private doWithout(reason: string): void {
     if (Atomics.compareExchange(this.words, STATE, STARTING, UNUSED) !== STARTING) return;
-    const waiting = Buffer.from(this.ring.subarray(0, Atomics.exchange(this.words, ADDED, 0)));
+    const waiting = this.waiting();
+    Atomics.store(this.words, ADDED, Atomics.load(this.words, WRITTEN));
     this.onUnavailable(reason, waiting);
+  }
+}
+
+/** Returns false if they cannot be listed, or one has ended meanwhile. */
+function signalAllThreads(): boolean {
+  try {
+    for (const id of readdirSync('/proc/self/task')) process.kill(Number(id), 'SIGURG');
+    return true;
+  } catch {
+    return false;
   }
 }
 

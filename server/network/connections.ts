@@ -191,6 +191,11 @@ export class Connections {
     if (logsVerbose) log.verbose(`Accepted ${from}`);
   }
 
+  /** @internal */
+  get handshakeCount(): number {
+    return this.handshakes.size;
+  }
+
   get isFull(): boolean {
     return this.isFullWith(this.count);
   }

@@ -4,7 +4,8 @@
  */
 
 import { createHash } from 'node:crypto';
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import vm from 'node:vm';
 import { threadId } from 'node:worker_threads';
 import { startTimer } from '../../datatypes/true-timers.js';
@@ -37,7 +38,7 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
   // V8 refuses what another version of it has written.
   let isWanted = script.cachedDataRejected !== false && !IS_EXECUTABLE;
   const keep = () => {
-    isWanted &&= writeCode(`${path}${suffix}`, script.createCachedData());
+    isWanted &&= writeCode(`${path}${suffix}`, script);
   };
   const keepAfter = ([delayMs, ...later]: readonly number[]) => {
     if (!isWanted || delayMs === undefined) return;
@@ -72,9 +73,12 @@ function readCode(name: string): Buffer | undefined {
 }
 
 /** Several processes may start at the same time: the file appears whole. Returns whether it was written. */
-function writeCode(path: string, code: Buffer): boolean {
+function writeCode(path: string, script: vm.Script): boolean {
   const temporary = `${path}.${process.pid}.${threadId}`;
   try {
+    // Collecting the code takes long, which a read-only package would pay at each start.
+    accessSync(dirname(path), constants.W_OK);
+    const code = script.createCachedData();
     writeFileSync(temporary, Buffer.concat([digestOf(code), code]));
     renameSync(temporary, path);
     return true;

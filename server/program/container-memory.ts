@@ -33,6 +33,10 @@ function anonymousBytes(): number {
   }
 }
 
+export function isMemoryShort({ memoryUsage }: Server): boolean {
+  return (memoryUsage.containerLimitBytes || Infinity) / nodeCount() < SMALL_SHARE_BYTES;
+}
+
 /** Call it when the modules and threads have started, and before data is loaded. */
 export function fitContainer({ context, maxmemory, memoryUsage }: Server): void {
   const { arena, config, log } = context;

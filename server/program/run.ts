@@ -30,7 +30,7 @@ import { PROGRAM_NAME } from '../context/own-files.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
-import { bufferStandardStreams } from '../log/standard-output.js';
+import { bufferStandardStreams, postponeLogThread } from '../log/standard-output.js';
 import { importModules } from '../modules/startup.js';
 import { openPorts } from '../network/open-ports.js';
 import { LoadFailure } from '../persistence/loading.js';
@@ -44,7 +44,7 @@ import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { useContainerDefaults } from './container.js';
-import { fitContainer } from './container-memory.js';
+import { fitContainer, isMemoryShort } from './container-memory.js';
 import { Crashes } from './crashes.js';
 import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
 import { answerHealthChecks } from './health.js';
@@ -64,6 +64,7 @@ import { handleSignals } from './signals.js';
 import { checkedFormat, isInit } from './switches.js';
 import { isSupervised, Systemd } from './systemd.js';
 import { announceToExec, explainTakenPort } from './under-exec.js';
+import { warmUpSoon } from './warm-up-soon.js';
 
 /** The file with this process's score for Linux's out-of-memory killer. */
 const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
@@ -111,8 +112,11 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
     return 'ended';
   }
   bufferStandardStreams();
+  const startLogThread = config.values.logfile === '' ? postponeLogThread() : undefined;
   const options = { commands, isBare: args.length === 0, launch, watches };
-  return (await serve(config, loaded, options)) ? 'serving' : 'ended';
+  const isServing = await serve(config, loaded, options);
+  startLogThread?.();
+  return isServing ? 'serving' : 'ended';
 }
 
 /** Tries directives on a table of their own while they are read, so that an error can name its line. */
@@ -216,9 +220,17 @@ async function serve(
   await open(server, () => clock.after(LOAD_WAIT_MS, launch.reportUp));
   oomScore.apply();
   launch.reportUp();
-  void reportReady(server, systemd);
-  if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
+  afterStartup(server, systemd);
   return true;
+}
+
+function afterStartup(server: Server, systemd: Systemd): void {
+  const { config, log } = server.context;
+  const warn = (text: string) => log.warning(text);
+  void reportReady(server, systemd);
+  // The warm-up takes a few megabytes.
+  if (server.sentinel === null && !isMemoryShort(server)) warmUpSoon(() => [server], warn);
+  if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
 }
 
 function applyOrExit(server: Server, plan: StartupPlan): void {

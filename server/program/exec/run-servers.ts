@@ -7,6 +7,7 @@ import { bufferStandardStreams } from '../../log/standard-output.js';
 import type { Routes } from '../../redirect/routes.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import type { StartupPlan } from '../../startup/plan.js';
+import { warmUpSoon } from '../warm-up-soon.js';
 import type { ExecArguments } from './arguments.js';
 import { withClusterNames } from './cluster-names.js';
 import type { CommandResult } from './command.js';
@@ -26,7 +27,6 @@ import {
   startServers,
 } from './servers.js';
 import { RejectionSummary } from './summary.js';
-import { warmUp } from './warm-up.js';
 
 const NO_WORKERS =
   '--isolate had no effect: the command started no worker of jest, vitest, mocha --parallel or node --test';
@@ -102,9 +102,8 @@ export class RunServers {
     if (args.isolates)
       this.workerCount = serveWorkers(running, routes, run, this.watch, tell, report);
     this.stopBuffering = bufferStandardStreams();
-    warmUp(running.flatMap(({ deployment }) => deployment.nodes)).catch((error: Error) =>
-      tell(`the warm-up failed, so the first requests may be slow: ${error.message}`),
-    );
+    const nodes = running.flatMap(({ deployment }) => deployment.nodes);
+    warmUpSoon(() => nodes.map(({ engine }) => engine), tell);
   }
 
   /** Prints the hints, and stops the servers. @returns The exit code of the run. */

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { compiledChunks } from '../../../scripting/compiler/compiled-chunks.js';
 import { EMULATE_VALUES } from '../../../server/config/parameters/emulate.js';
-import { warmUp } from '../../../server/program/exec/warm-up.js';
+import { warmUp } from '../../../server/program/warm-up.js';
 import { startServer } from '../../helpers/server.js';
 
 const COUNTERS =
@@ -21,7 +21,7 @@ for (const emulate of EMULATE_VALUES) {
     const expected = await stateOf(await startServer(t, { emulate, seed: 1 }));
     const started = await startServer(t, { emulate, seed: 1 });
     compiledChunks.shrink();
-    await warmUp([started.server]);
+    await warmUp([started.server.engine]);
     t.ok(compiledChunks.shrink());
     t.strictSame(await stateOf(started), expected);
   });
