@@ -92,6 +92,10 @@ export class ReplyBuffer {
   private partBytes = 0;
   /** Whether the network still reads from the buffer, so that it cannot be reused. */
   private isBufferInUse = false;
+  /** Bytes of the buffer that wait for `markWritten`. */
+  private handedBytes = 0;
+  /** An earlier buffer with such bytes. */
+  private retired: { isWritten: boolean } | null = null;
   /** The memory of the current buffer, if it is from the pool. */
   private page: ArrayBufferLike | null = null;
   /** Buffers to reuse. */
@@ -194,6 +198,7 @@ export class ReplyBuffer {
     if (this.parts.length > 0) return false;
     const { buffer, start, at } = this;
     this.start = at;
+    this.handedBytes += at - start;
     keeper.keep(buffer, start, at);
     return true;
   }
@@ -205,6 +210,9 @@ export class ReplyBuffer {
    */
   markWritten(kept: boolean): void {
     if (kept) this.isBufferInUse = true;
+    if (this.retired !== null) this.retired.isWritten = !kept;
+    this.retired = null;
+    this.handedBytes = 0;
     // Otherwise the buffer holds newer replies.
     if (this.start === this.at) this.reuse();
   }
@@ -259,6 +267,7 @@ export class ReplyBuffer {
   /** Starts over in the buffer, or in a new one if the network still reads from it. */
   private reuse(): void {
     if (this.isBufferInUse || this.page !== null) this.closeBuffer();
+    this.handedBytes = 0;
     this.start = 0;
     this.at = 0;
   }
@@ -313,12 +322,15 @@ export class ReplyBuffer {
   private bufferPart(): ReplyPart {
     const { buffer, page, start, at } = this;
     const bytes = buffer.subarray(start, at);
-    // The end of earlier writes from this buffer is not reported, so it cannot be reused.
-    if (start > 0 || this.isBufferInUse) return { bytes };
+    // The end of earlier writes from this buffer is reported only for those that were handed over.
+    const isReported = page === null && start === this.handedBytes;
+    if ((start > 0 && !isReported) || this.isBufferInUse) return { bytes };
+    const earlier = { isWritten: start === 0 };
+    if (start > 0) this.retired = earlier;
     const done = () => {
       if (page !== null) return this.holder.pool.recycle(page);
-      const isFull = buffer.length === BUFFER_BYTES;
-      if (isFull && this.spare.length < MAX_SPARE_BUFFERS) this.spare.push(buffer);
+      const isReusable = buffer.length === BUFFER_BYTES && earlier.isWritten;
+      if (isReusable && this.spare.length < MAX_SPARE_BUFFERS) this.spare.push(buffer);
     };
     return { bytes, done };
   }
@@ -331,6 +343,7 @@ export class ReplyBuffer {
       this.buffer = spare ?? withView(Buffer.allocUnsafeSlow(this.capacity));
     }
     this.page = page;
+    this.handedBytes = 0;
     this.view = this.buffer.view;
     this.isBufferInUse = false;
   }

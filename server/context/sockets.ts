@@ -3,8 +3,11 @@
  *
  * This is the only file that knows the handle behind a socket. In runtimes without such handles, the streams are used.
  */
-import { readSync, writeSync } from 'node:fs';
+import { readSync, writeSync, writevSync } from 'node:fs';
 import net from 'node:net';
+
+/** Below every system's limit for one `writev`. */
+const MAX_PARTS = 512;
 
 /** Node's private object behind a socket. */
 interface SocketHandle {
@@ -40,9 +43,7 @@ export function writeAtOnce(
   start: number,
   end: number,
 ): number {
-  const { _handle: handle } = socket as unknown as WithHandle;
-  // After the handle is closed, another file may have the same descriptor.
-  if (handle === null || descriptor < 0 || socket.writableLength > 0) return 0;
+  if (!mayWrite(socket, descriptor)) return 0;
   try {
     // Tests of users may replace `fs` by a mock that returns undefined.
     return writeSync(descriptor, bytes, start, end - start) || 0;
@@ -50,6 +51,28 @@ export function writeAtOnce(
     // The send buffer is full, or the connection is broken: the stream handles both.
     return 0;
   }
+}
+
+/** As `writeAtOnce`, for several parts in one system call. @internal */
+export function writePartsAtOnce(
+  socket: net.Socket,
+  descriptor: number,
+  parts: readonly { readonly bytes: Uint8Array }[],
+): number {
+  if (!mayWrite(socket, descriptor)) return 0;
+  const buffers: Uint8Array[] = [];
+  for (const { bytes } of parts) if (buffers.push(bytes) === MAX_PARTS) break;
+  try {
+    return writevSync(descriptor, buffers) || 0;
+  } catch {
+    return 0;
+  }
+}
+
+function mayWrite(socket: net.Socket, descriptor: number): boolean {
+  const { _handle: handle } = socket as unknown as WithHandle;
+  // After the handle is closed, another file may have the same descriptor.
+  return handle !== null && descriptor >= 0 && socket.writableLength === 0;
 }
 
 /** Reads what has arrived into `bytes`, and returns how much that is. The socket must not have TLS. */

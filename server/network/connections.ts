@@ -15,6 +15,7 @@ import type { ServerContext } from '../context/context.js';
 import { readAtOnce, readInto } from '../context/sockets.js';
 import { tlsErrorText } from '../tls/error-text.js';
 import { type UserNames, userNamesIn } from '../tls/user-names.js';
+import { LongReads } from './long-reads.js';
 import { addressText, SocketTransport } from './socket-transport.js';
 import { TlsTransport } from './tls-transport.js';
 import type { Turns } from './turns.js';
@@ -90,6 +91,7 @@ export class Connections {
   private readonly context: ServerContext;
   private readonly parts: ConnectionsParts;
   private readonly readBuffer = withView(Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
+  private readonly longReads = new LongReads();
   /** Number of open connections, those in `handshakes` among them. */
   private count = 0;
   /** Connections whose TLS handshake is under way. */
@@ -268,9 +270,9 @@ export class Connections {
   private serve(socket: net.Socket, path: string): Client {
     const { clients, turns } = this.parts;
     readInto(this.readBuffer, socket, (bytes, end) => {
-      turns.receive(client, bytes, end);
       const hasMore = end >= READ_BUFFER_BYTES;
-      if (hasMore && !client.isPrimary) this.readLongArgument(client, socket);
+      if (hasMore && !client.isPrimary) this.receiveLong(client, socket, bytes, end);
+      else turns.receive(client, bytes, end);
       return turns.roundRobin.readsOn(client, hasMore);
     });
     const connection = new SocketTransport(socket, path, (client) => turns.resume(client));
@@ -284,12 +286,17 @@ export class Connections {
     return client;
   }
 
-  /** Reads more of a long argument straight into the client's own buffer, which saves a copy and many system calls. */
-  private readLongArgument(client: Client, socket: net.Socket): void {
+  /** After a full read, the rest of a long argument is read immediately, which saves a copy and many system calls. */
+  private receiveLong(client: Client, socket: net.Socket, bytes: Uint8Array, end: number): void {
+    const { turns } = this.parts;
+    const isFirst = client.input.end === 0 && bytes === this.readBuffer;
+    const long = isFirst ? this.longReads.complete(bytes, socket) : null;
+    if (long !== null) return turns.receive(client, long.bytes, long.end);
+    turns.receive(client, bytes, end);
     const target = client.input.longReadTarget;
     if (target === null) return;
     const count = readAtOnce(socket, target);
-    if (count > 0) this.parts.turns.receive(client, target, count);
+    if (count > 0) turns.receive(client, target, count);
   }
 
   private serveSecure(socket: TLSSocket): Client {

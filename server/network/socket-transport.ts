@@ -11,7 +11,7 @@ import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
-import { descriptorOf, writeAtOnce } from '../context/sockets.js';
+import { descriptorOf, writeAtOnce, writePartsAtOnce } from '../context/sockets.js';
 
 /** Each write that waits in the stream takes heap, and holds on to its buffer. Beyond so many, short ones are joined. */
 const MAX_WAITING_WRITES = 64;
@@ -106,8 +106,28 @@ export class SocketTransport implements Transport {
 
   sendAll(parts: readonly ReplyPart[]): void {
     this.writeJoined();
+    // The stream of a replica comes part by part, and is paced by a `done` that waits for the event loop.
+    let written = parts.length > 1 ? this.sendSomeOf(parts) : 0;
+    let whole = 0;
+    for (const { bytes } of parts) {
+      if (written === 0 || written < bytes.length) break;
+      written -= bytes.length;
+      whole++;
+    }
+    if (whole < parts.length) this.enqueueAll(parts.slice(whole), written);
+    for (let i = 0; i < whole; i++) parts[i]?.done?.();
+  }
+
+  /** As `sendSome`. @internal */
+  protected sendSomeOf(parts: readonly ReplyPart[]): number {
+    return writePartsAtOnce(this.socket, this.fileDescriptor, parts);
+  }
+
+  /** @param start - Where the unwritten bytes of the first part begin. */
+  private enqueueAll(parts: readonly ReplyPart[], start: number): void {
     this.socket.cork();
-    for (const { bytes, done } of parts) this.enqueue(bytes, done);
+    for (const [i, { bytes, done }] of parts.entries())
+      this.enqueue(i === 0 && start > 0 ? bytes.subarray(start) : bytes, done);
     this.socket.uncork();
   }
 

@@ -22,4 +22,9 @@ export class TlsTransport extends SocketTransport {
   override sendSome(): number {
     return 0;
   }
+
+  /** @internal */
+  protected override sendSomeOf(): number {
+    return 0;
+  }
 }

@@ -30,6 +30,11 @@ export class WebSocketTransport extends SocketTransport {
     return 0;
   }
 
+  /** @internal */
+  protected override sendSomeOf(): number {
+    return 0;
+  }
+
   protected override enqueue(bytes: Uint8Array, done?: () => void): void {
     let at = 0;
     for (; bytes.length - at > MAX_MESSAGE_BYTES; at += MAX_MESSAGE_BYTES) {
