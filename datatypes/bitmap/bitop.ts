@@ -64,7 +64,8 @@ function combine(
 function newDestination(call: Call, length: number): Ref {
   const { entries } = call.keyspace;
   const access = call.keyspace.accessClock.initial();
-  const [start, end] = [call.start(2), call.end(2)];
+  const start = call.start(2);
+  const end = call.end(2);
   return entries.create(call.buffer, start, end, Type.string, Encoding.raw, NEVER, access, length);
 }
 
@@ -103,7 +104,8 @@ export const bitop = command(
     const sources = readSources(call);
     const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);
     const { db, keyspace, buffer } = call;
-    const [start, end] = [call.start(2), call.end(2)];
+    const start = call.start(2);
+    const end = call.end(2);
     if (length === 0) {
       if (db.delete(buffer, start, end)) call.changed(2, EventClass.generic, 'del');
       return call.reply.integer(0);

@@ -153,7 +153,8 @@ function expireBy(form: SetterForm): Command['run'] {
     const done = new ArgumentList();
     call.reply.array(count);
     for (let i = first; i < first + count; i++) {
-      const [start, end] = [call.start(i), call.end(i)];
+      const start = call.start(i);
+      const end = call.end(i);
       if (!hash.find(call.buffer, start, end)) call.reply.integer(FieldReply.absent);
       else if (!conditionAllows(condition, hash.foundExpireTime, expireTime))
         call.reply.integer(FieldReply.refused);
@@ -233,7 +234,8 @@ const hpersist = command(
     const done = new ArgumentList();
     call.reply.array(count);
     for (let i = 4; i < call.argc; i++) {
-      const [start, end] = [call.start(i), call.end(i)];
+      const start = call.start(i);
+      const end = call.end(i);
       if (!hash.find(call.buffer, start, end)) call.reply.integer(FieldReply.absent);
       else if (hash.foundExpireTime === NEVER) call.reply.integer(FieldReply.persistent);
       else {

@@ -129,7 +129,8 @@ function setAll(call: Call, request: ExpiryRequest): void {
   const atMs = (given & SetOption.keepTtl) !== 0 ? KEEP_TTL : expireTime;
   for (let i = first; i < first + count * 2; i += 2) {
     const before = hash.overwrittenExpired;
-    const [valueStart, valueEnd] = [call.start(i + 1), call.end(i + 1)];
+    const valueStart = call.start(i + 1);
+    const valueEnd = call.end(i + 1);
     hash.put(buffer, call.start(i), call.end(i), buffer, valueStart, valueEnd, atMs);
     if (hash.overwrittenExpired > before) expired.push(i);
   }

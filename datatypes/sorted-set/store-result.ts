@@ -34,7 +34,8 @@ export function storeSortedSet(
 /** Sets the key in argument `i` to a value. `previous` is the key's old entry, or NONE. */
 function put(call: Call, i: number, previous: Ref, { encoding, value }: EncodedValue): void {
   const { db, buffer, keyspace } = call;
-  const [start, end] = [call.start(i), call.end(i)];
+  const start = call.start(i);
+  const end = call.end(i);
   if (previous === NONE) {
     db.addCollection(buffer, start, end, Type.zset, encoding, value);
     return;

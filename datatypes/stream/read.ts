@@ -180,7 +180,8 @@ export function read(call: Call, forGroup: boolean, other: GroupReading | null =
  */
 function reserveForGroup(call: Call, request: ReadRequest, sources: readonly Source[]): boolean {
   const { count, groupAt, other, timeoutMs } = request;
-  let [createsConsumer, mayWait] = [false, timeoutMs !== NO_WAIT && call.mayBlock];
+  let createsConsumer = false;
+  let mayWait = timeoutMs !== NO_WAIT && call.mayBlock;
   for (const { after, group, stream, wantsNew } of sources) {
     if (group === null || stream === null) continue;
     if (other?.isActive) other.reserve(call, group, count);

@@ -94,7 +94,10 @@ const MAX_TAIL_DIGITS = 4;
 export function parseUsualDecimal(bytes: Uint8Array, start: number, end: number): number {
   const negative = start < end && bytes[start] === MINUS;
   const first = negative ? start + 1 : start;
-  let [head, tail, tailDigits, pointAt] = [0, 0, 0, -1];
+  let head = 0;
+  let tail = 0;
+  let tailDigits = 0;
+  let pointAt = -1;
   let i = first;
   for (; i < end; i++) {
     const digit = (bytes[i] as number) - ZERO;

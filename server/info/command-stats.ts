@@ -1,4 +1,5 @@
 /** INFO commandstats, errorstats and latencystats. */
+import { toFixed } from '../../protocol/bytes/doubles.js';
 import type { InfoSection } from './section.js';
 
 export const COMMAND_STATS: InfoSection = {
@@ -12,7 +13,7 @@ export const COMMAND_STATS: InfoSection = {
       if (calls + rejectedCalls + failedCalls === 0) continue;
       // Calls that were measured together have fractions of microseconds.
       const usec = Math.floor(entry.usec);
-      const perCall = (calls === 0 ? 0 : usec / calls).toFixed(2);
+      const perCall = toFixed(calls === 0 ? 0 : usec / calls, 2);
       lines +=
         `cmdstat_${fullName}:calls=${calls},usec=${usec},usec_per_call=${perCall},` +
         `rejected_calls=${rejectedCalls},failed_calls=${failedCalls}\r\n`;
@@ -45,7 +46,9 @@ export const LATENCY_STATS: InfoSection = {
     for (const { fullName, latency } of server.commands.allWithSubcommands) {
       if (latency === null) continue;
       const values = latency.percentilesUsec(percentiles);
-      const texts = percentiles.map((percentile, i) => `p${percentile}=${values[i]?.toFixed(3)}`);
+      const texts = percentiles.map(
+        (percentile, i) => `p${percentile}=${toFixed(values[i] as number, 3)}`,
+      );
       lines += `latency_percentiles_usec_${fullName}:${texts.join(',')}\r\n`;
     }
     return lines;

@@ -107,6 +107,17 @@ export class Listpack extends PackedContents {
     return at - base;
   }
 
+  /** The position `count` elements before `p`. That element must exist. */
+  private skipBack(p: number, count: number): number {
+    const { bytes, base } = this;
+    let at = p;
+    for (let left = count; left > 0; left--) {
+      const size = bytes[base + at - 1]!;
+      at = size < 128 ? at - size - 1 : this.previous(at);
+    }
+    return at;
+  }
+
   /** The position of the element before `p`, which may be `endPosition`; 0 when `p` is the first. */
   previous(p: number): number {
     if (p <= HEADER_BYTES) return 0;
@@ -132,7 +143,7 @@ export class Listpack extends PackedContents {
       if (steps < 0 || steps >= count) return 0;
       // Walk from the nearer end.
       if (steps <= count / 2) return this.skip(HEADER_BYTES, steps);
-      steps -= count;
+      return this.skipBack(this.endPosition, count - steps);
     }
     if (steps >= 0) {
       let p = this.first();
