@@ -23,13 +23,9 @@ export class PoolWriter {
     this.take = take;
   }
 
-  get isIdle(): boolean {
-    return !this.isScheduled && !this.isWriting;
-  }
-
   /** Takes and writes bytes until there are no more. */
   wake(): void {
-    if (!this.isIdle) return;
+    if (this.isScheduled || this.isWriting) return;
     this.isScheduled = true;
     nextIteration(() => {
       this.isScheduled = false;

@@ -6,7 +6,7 @@
  * stopped when the last lines are written. So the bytes go through a ring in shared memory. Only the lines of startup
  * may take the pool: see `postpone`.
  */
-import { closeSync, constants, openSync, readdirSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { startTimer } from '../../datatypes/true-timers.js';
 import { PoolWriter } from './pool-writer.js';
@@ -17,6 +17,8 @@ const RING_BYTES = 256 * 1024;
 const HANDOVER_MS = 5;
 /** After `postpone`, the first clients come before the thread. */
 const START_DELAY_MS = 100;
+/** A socket takes this much in one piece. At exit, the thread's lines could split a longer write. */
+const MAX_POOL_BYTES = 16 * 1024;
 const MAX_STARTUP_MS = 5000;
 const MAX_INTERRUPT_MS = 500;
 const LINE_FEED = 10;
@@ -60,6 +62,8 @@ export class WriterThread {
   private readonly words = new Int32Array(new SharedArrayBuffer(16));
   private isStarted = false;
   private isPostponed = false;
+  /** Whether the thread is to start when the pool's write has ended. */
+  private isWanted = false;
   private readonly pool: PoolWriter;
   /** The value of `WRITTEN` after the pool last took bytes. */
   private poolEnd = 0;
@@ -80,11 +84,13 @@ export class WriterThread {
 
   /** Lines keep their order, so the thread waits for the pool. */
   private startAfterPool(): void {
-    if (this.pool.isIdle) this.start();
-    else startTimer(() => this.startAfterPool(), START_DELAY_MS, false);
+    if (this.pool.isWriting) this.isWanted = true;
+    else this.start();
   }
 
+  /** Called whenever the pool has no write under way. */
   private takeForPool(): Uint8Array | null {
+    if (this.isWanted || this.waitingBytes > MAX_POOL_BYTES) this.start();
     if (this.isStarted || this.waitingBytes === 0) return null;
     const bytes = this.waiting();
     this.poolEnd = Atomics.load(this.words, ADDED);
@@ -125,7 +131,7 @@ export class WriterThread {
   /** A `WriteNow`. Where it can, it takes whole lines, so that those of other processes do not split them. */
   write(bytes: Uint8Array): number {
     if (this.isPostponed) this.pool.wake();
-    else if (this.pool.isIdle) this.start();
+    else this.startAfterPool();
     const { ring, words } = this;
     if (this.state === UNUSED) return writeSync(this.descriptor, bytes);
     const waiting = this.waitingBytes;
@@ -162,7 +168,7 @@ export class WriterThread {
 
   /** Blocks until the thread runs, if it has something to write. */
   awaitStartup(): void {
-    if (this.waitingBytes === 0) return;
+    if (this.waitingBytes === 0 && !this.pool.isWriting) return;
     this.start();
     Atomics.wait(this.words, STATE, STARTING, MAX_STARTUP_MS);
     this.doWithout(`it has not started within ${MAX_STARTUP_MS} ms`);
@@ -177,17 +183,19 @@ export class WriterThread {
   interrupt(): boolean {
     if (!this.isBusy) return true;
     const id = Atomics.load(this.words, THREAD_ID);
-    const { mayPoolBlock } = this;
-    if ((id === 0 && this.isThreadBusy) || !replaceByNull(this.descriptor)) return false;
+    const { descriptor, mayPoolBlock } = this;
+    if ((id === 0 && this.isThreadBusy) || !replaceByNull(descriptor)) return false;
     process.on('SIGURG', () => {});
-    if (mayPoolBlock && !signalAllThreads()) return false;
-    // Its write has ended, or is about to.
     this.pool.isWriting = false;
-    for (let waitedMs = 0; this.isBusy && waitedMs < MAX_INTERRUPT_MS; waitedMs += HANDOVER_MS) {
-      process.kill(id, 'SIGURG');
+    for (let waitedMs = 0; waitedMs < MAX_INTERRUPT_MS; waitedMs += HANDOVER_MS) {
+      // One at a time, because a signal that is pending hides the next.
+      const ofPool = mayPoolBlock ? threadUsing(descriptor) : 0;
+      const blocked = this.isThreadBusy ? id : ofPool;
+      if (blocked === 0 || blocked === null) return blocked === 0;
+      process.kill(blocked, 'SIGURG');
       Atomics.wait(this.words, WRITTEN, Atomics.load(this.words, WRITTEN), HANDOVER_MS);
     }
-    return !this.isBusy;
+    return false;
   }
 
   private get state(): number {
@@ -207,13 +215,15 @@ export class WriterThread {
   }
 }
 
-/** Returns false if they cannot be listed, or one has ended meanwhile. */
-function signalAllThreads(): boolean {
+/** The ID of a thread that waits in a system call for this descriptor; 0 if there is none, and null if Linux does not tell. */
+function threadUsing(descriptor: number): number | null {
+  const firstArgumentOf = (id: string) =>
+    Number(readFileSync(`/proc/self/task/${id}/syscall`, 'latin1').split(' ')[1]);
   try {
-    for (const id of readdirSync('/proc/self/task')) process.kill(Number(id), 'SIGURG');
-    return true;
+    const others = readdirSync('/proc/self/task').filter((id) => Number(id) !== process.pid);
+    return Number(others.find((id) => firstArgumentOf(id) === descriptor) ?? 0);
   } catch {
-    return false;
+    return null;
   }
 }
 

@@ -61,3 +61,34 @@ t.test(
     );
   },
 );
+
+t.test(
+  'a buffer with replies that were handed over is reused only if they were written',
+  async (t) => {
+    const long = Buffer.alloc(20_000, 'x');
+    const sink = {
+      send: () => true,
+      sendAll: (parts) => parts.forEach(({ done }) => void done?.()),
+    };
+    for (const kept of [false, true]) {
+      const reply = new ReplyWriter(new Arena());
+      const handed = [];
+      for (let i = 0; i < 20; i++) {
+        reply.integer(i);
+        reply.handOver({ keep: (bytes, start, end) => handed.push(bytes.subarray(start, end)) });
+        reply.array(1);
+        reply.shared(long);
+        reply.ok();
+        reply.markWritten(kept);
+        reply.flush(sink);
+      }
+      const buffers = new Set(handed.map(({ buffer }) => buffer));
+      if (kept)
+        t.strictSame(
+          handed.map(String),
+          handed.map((_, i) => `:${i}\r\n`),
+        );
+      else t.ok(buffers.size <= 3, `${buffers.size} buffers`);
+    }
+  },
+);

@@ -96,6 +96,26 @@ for (const kind of KINDS) {
   }
 }
 
+for (const kind of ['full socket', 'non-blocking full socket']) {
+  t.test(`a server starts and stops with a ${kind}`, { skip }, async (t) => {
+    const { child } = await flooded(t, kind, 'a server');
+    child.kill('SIGTERM');
+    t.strictSame(await once(child, 'exit'), [0, null]);
+  });
+
+  t.test(`a late reader of a ${kind} gets the lines of startup first`, { skip }, async (t) => {
+    const { child, ended, wire } = await flooded(t, kind, 'a server');
+    let output = '';
+    child.stdout.on('data', (text) => (output += text));
+    child.stdin.end();
+    await until(() => output.includes('line 1x'));
+    await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
+    const { stdout } = await ended;
+    t.strictSame(numbersIn(stdout), NUMBERS);
+    t.matchStrict(stdout.slice(0, stdout.indexOf('line 1x')), /is starting[\s\S]*Ready to accept/);
+  });
+}
+
 t.test('a process that cannot interrupt its blocked thread kills itself', { skip }, async (t) => {
   const code = `const { kill } = process;
     process.kill = (pid, signal) => signal === 'SIGURG' || kill(pid, signal);`;

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { endOfLastArgument } from '../../../server/network/long-reads.js';
 import { closing } from '../../helpers/closing.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
 import { startServer } from '../../helpers/server.js';
@@ -31,6 +32,47 @@ t.test('clients that reuse pages get their own long values back', async (t) => {
     }
   };
   await Promise.all(['a', 'b', 'c'].map((key) => run(key, [values(), values()])));
+});
+
+t.test('the end of a long argument is found from its headers', async (t) => {
+  const ping = encodeRequest(['PING']);
+  const set = encodeRequest(['SET', 'k', Buffer.alloc(5000, '$'), 'GET']);
+  const valueEnd = set.length - bulk('GET').length;
+  const ends = [
+    set.subarray(0, 100),
+    Buffer.concat([ping, set.subarray(0, valueEnd - 1)]),
+    set.subarray(0, valueEnd),
+    set.subarray(0, set.indexOf('$5000') + 3),
+    Buffer.concat([...Array(40).fill(ping), set.subarray(0, 100)]),
+    Buffer.from('*1\r\n$-5\r\nabc'),
+    Buffer.from(`*1\r\n$${'9'.repeat(400)}\r\nabc`),
+    Buffer.from('SET k value'),
+  ].map(endOfLastArgument);
+  t.strictSame(ends, [valueEnd, ping.length + valueEnd, 0, 0, 0, 0, 0, 0]);
+});
+
+t.test('a long request that has arrived whole needs no buffer of its client', async (t) => {
+  const { port, server } = await startServer(t, { listen: true });
+  const wires = await Promise.all([1, 2, 3].map(async () => closing(t, await connect(port))));
+  const value = Buffer.alloc(70_000, 'value');
+  // The server shares this thread, so it reads only when all is written.
+  await Promise.all(wires.map((wire, i) => wire.send(['SET', `${i}`, value])));
+  const buffers = [...server.engine.clients.values()].map(({ input }) => input.memoryBytes);
+  t.equal(Math.max(...buffers), 0);
+  t.ok((await wires[0].send(['GET', '2'])).equals(bulk(value)));
+});
+
+t.test('long replies arrive whole when the socket takes only a part of them', async (t) => {
+  const random = seeded(t);
+  const { port } = await startServer(t, { listen: true });
+  const wire = closing(t, await connect(port));
+  const values = [17_000, 700_000, 9_000_000].map((size) => Buffer.alloc(size, random.hex(251)));
+  await wire.pipeline(values.map((value, i) => ['SET', `${i}`, value]));
+  // More parts than one system call takes, and then more bytes.
+  for (const keys of [Array(400).fill(0), [1, 0, 2, 0, 1]]) {
+    const reply = await wire.send(['MGET', ...keys.map(String)]);
+    t.ok(reply.equals(encodeRequest(keys.map((i) => values[i]))));
+  }
 });
 
 t.test('overwriting a long value allocates no new pages', async (t) => {

@@ -22,7 +22,8 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     recursive: true,
     filter: (path) => !/cache$/.test(path),
   });
-  const caches = () => readdirSync(folder).filter((name) => name.includes('.cache'));
+  const allCaches = () => readdirSync(folder).filter((name) => name.includes('.cache'));
+  const caches = () => allCaches().filter((name) => !name.includes('.late.'));
   const main = join(folder, 'main.js');
   let whileServing = async (_wire) => {};
   const start = async (...nodeFlags: string[]) => {
@@ -54,8 +55,8 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
   t.match(`${stderr}`, /FATAL CONFIG FILE ERROR/);
   t.strictSame(caches(), [], 'a start that fails has compiled too little');
   await start();
-  const [name = ''] = caches();
-  t.match(name, /^core-\w+\.cjs\.cache$/);
+  const [base = '', name = ''] = caches().sort();
+  t.match(`${base} ${name}`, /^base-\w+\.cjs\.cache core-\w+\.cjs\.cache$/);
   const whole = readFileSync(join(folder, name));
   await start();
   t.ok(readFileSync(join(folder, name)).equals(whole), 'the second start leaves it as it is');
@@ -73,12 +74,16 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     await start();
     t.ok(readFileSync(join(folder, name)).length > 100_000, 'it is replaced');
   }
-  t.strictSame(caches(), [name]);
+  t.strictSame(caches().sort(), [base, name], 'a plain startup needs no other chunk');
   whileServing = async (wire) => {
-    await wire.send(['EVAL', 'return 1', '0']);
-    await until(() => caches().some((one) => /^lua-\w+\.cjs\.late\.cache$/.test(one)));
+    await until(() => allCaches().some((one) => /^lua-\w+\.cjs\.late\.cache$/.test(one)));
+    const info = `${await wire.send(['INFO', 'everything'])}`;
+    t.strictSame(
+      info.match(/^(cmdstat_\w+|total_connections_received:\d+|number_of_cached_scripts:\d+)/gm),
+      ['number_of_cached_scripts:0', 'total_connections_received:1', 'cmdstat_ping'],
+    );
   };
-  await t.resolves(start(), 'a chunk that loads later gets a cache too');
+  await t.resolves(start(), 'the warm-up loads Lua, which gets a cache too');
 });
 
 /** Starts a copy of the program, whose files the test may change. */

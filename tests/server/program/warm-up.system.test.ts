@@ -2,6 +2,7 @@ import t from 'tap';
 import { compiledChunks } from '../../../scripting/compiler/compiled-chunks.js';
 import { EMULATE_VALUES } from '../../../server/config/parameters/emulate.js';
 import { warmUp } from '../../../server/program/warm-up.js';
+import { Authority, noOpenssl } from '../../helpers/certificates.js';
 import { startServer } from '../../helpers/server.js';
 
 const COUNTERS =
@@ -26,3 +27,61 @@ for (const emulate of EMULATE_VALUES) {
     t.strictSame(await stateOf(started), expected);
   });
 }
+
+for (const [name, extensions] of [
+  ['accepts', 'subjectAltName = IP:127.0.0.1'],
+  ['rejects', 'extendedKeyUsage = serverAuth'],
+]) {
+  const title = `the warm-up does a handshake with a server that ${name} its own certificate`;
+  t.test(title, { skip: noOpenssl }, async (t) => {
+    const authority = new Authority(t);
+    const { cert, key } = authority.issue('server', { extensions });
+    const config = {
+      'tls-cert-file': cert,
+      'tls-key-file': key,
+      'tls-ca-cert-file': authority.cert,
+    };
+    const warnings = [];
+    const options = {
+      config,
+      listen: true,
+      onWarning: (text) => warnings.push(text),
+      seed: 1,
+      tls: true,
+    };
+    const expected = await stateOf(await startServer(t, options));
+    const started = await startServer(t, options);
+    const { tls } = started.server.engine.context.network;
+    const accepted = t.capture(tls, 'accept', tls.accept);
+    await warmUp([started.server.engine]);
+    t.equal(accepted().length, 1);
+    t.strictSame([await stateOf(started), warnings], [expected, []]);
+  });
+}
+
+t.test("the warm-up of a cluster's node leaves no trace", async (t) => {
+  const options = { config: { 'cluster-enabled': true }, seed: 1 };
+  const expected = await stateOf(await startServer(t, options));
+  const started = await startServer(t, options);
+  await warmUp([started.server.engine]);
+  t.strictSame(await stateOf(started), expected);
+});
+
+t.test('the warm-up waits while a client is active', async (t) => {
+  const { server } = await startServer(t);
+  const { stats } = server.engine.context;
+  let looks = 0;
+  let hasCompiled = false;
+  compiledChunks.shrink();
+  // Each of the first looks finds another request.
+  Object.defineProperty(stats, 'commandsProcessed', {
+    configurable: true,
+    get() {
+      if (looks < 100) hasCompiled ||= compiledChunks.shrink();
+      return Math.min(++looks, 100);
+    },
+    set() {},
+  });
+  await warmUp([server.engine]);
+  t.strictSame([hasCompiled, compiledChunks.shrink()], [false, true]);
+});
