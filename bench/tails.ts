@@ -9,7 +9,7 @@ import { USUAL } from './compare.js';
 import { fill, runLoad, SET } from './load.js';
 import type { BenchOptions } from './options.js';
 import { send } from './replicas.js';
-import { title } from './report.js';
+import { median, report, title } from './report.js';
 import { type Contestant, MeasuredServer, reference, watchedContestants } from './servers.js';
 import { reportWaits, type Waits, waitsDuring } from './waits.js';
 
@@ -90,6 +90,7 @@ export const tails = ({ rounds }: BenchOptions) =>
 
 async function measure(rounds: number, isWanted: (name: string) => boolean): Promise<void> {
   const [first, second] = watchedContestants();
+  let calm: { readonly ours: Waits[]; readonly real: Waits[] } | undefined;
   for (const [name, event] of Object.entries(EVENTS)) {
     if (!isWanted(name)) continue;
     const [ours, real]: [Waits[], Waits[]] = [[], []];
@@ -99,5 +100,16 @@ async function measure(rounds: number, isWanted: (name: string) => boolean): Pro
     }
     title(`SET, one at a time, ${KEYS.toLocaleString('en')} keys: ${name}`);
     reportWaits(ours, real);
+    if (name === 'nothing else') calm = { ours, real };
+    else if (calm !== undefined) {
+      const shares = { ours: keptShares(ours, calm.ours), real: keptShares(real, calm.real) };
+      report({ name: 'share of its own rate, %', ...shares, digits: 0 });
+    }
   }
+}
+
+/** For each round: the rate during an event, as a percentage of the same server's rate without one. */
+function keptShares(during: readonly Waits[], calm: readonly Waits[]): number[] {
+  const usual = median(calm.map(({ repliesPerSecond }) => repliesPerSecond));
+  return during.map(({ repliesPerSecond }) => (100 * repliesPerSecond) / usual);
 }
