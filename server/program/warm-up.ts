@@ -88,7 +88,9 @@ export async function warmUp(servers: readonly Server[]): Promise<void> {
     const engine = new Server({ ...parts, ...(network && { network }), seed: 0 });
     try {
       engine.lifecycle.start();
-      if (secure) await warmTls(engine, untilQuiet);
+      // Bun and Deno have their own sockets.
+      if (secure && !process.versions.bun && !process.versions.deno)
+        await warmTls(engine, untilQuiet);
       await warmCommands(engine, alike, untilQuiet);
     } finally {
       await engine.close();
