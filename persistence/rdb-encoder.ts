@@ -61,6 +61,8 @@ export interface FileMetadata {
   /** The source of each function library. */
   readonly functionLibraries: readonly Uint8Array[];
   readonly importedSlots: readonly ImportedSlots[];
+  /** Whether the `Hints` of modules are left out. @internal */
+  readonly omitsHints?: boolean;
 }
 
 /** Encodes the entries of a snapshot: as RDB, or as requests for an AOF. */
@@ -73,6 +75,8 @@ export interface SnapshotEncoder {
   freeze?(ref: Ref): FrozenValue | null;
   select(database: number): void;
   deselectDatabase(): void;
+  /** Writes the next part of what follows the keys. Returns false if there is none. @internal */
+  continueTail?(): boolean;
   end(): void;
 }
 
@@ -84,6 +88,7 @@ export class RdbEncoder implements SnapshotEncoder {
   private database = -1;
   /** The auxiliary data of modules. It follows the keys, but is that of the snapshot's moment. */
   private moduleSections: Uint8Array | null = null;
+  private hintSteps: Generator<void, void>[] = [];
 
   constructor(keyspace: Keyspace, out: RdbWriter, access: AccessField) {
     this.keyspace = keyspace;
@@ -120,7 +125,9 @@ export class RdbEncoder implements SnapshotEncoder {
       out.string(library);
     }
     if (parts !== 'all') return;
-    this.moduleSections = this.keyspace.singleton(ModuleFormats).auxiliarySections();
+    const formats = this.keyspace.singleton(ModuleFormats);
+    this.moduleSections = formats.auxiliarySections();
+    if (!facts.omitsHints) this.hintSteps = formats.hintSteps(out);
     if (version < RDB_VERSION) return;
     for (const { name, ranges } of facts.importedSlots) {
       out.byte(Opcode.slotImport);
@@ -162,9 +169,17 @@ export class RdbEncoder implements SnapshotEncoder {
     writer.write(this.keyspace, ref, this.out);
   }
 
-  /** Writes what follows the keys, up to the checksum. */
-  end(): void {
+  /** @internal */
+  continueTail(): boolean {
     if (this.moduleSections !== null) this.out.raw(this.moduleSections);
+    this.moduleSections = null;
+    while (this.hintSteps[0]?.next().done) this.hintSteps.shift();
+    return this.hintSteps.length > 0;
+  }
+
+  /** Writes the rest of what follows the keys, up to the checksum. */
+  end(): void {
+    while (this.continueTail());
     this.out.byte(Opcode.end);
   }
 

@@ -30,7 +30,7 @@ import { Reservation } from './rdb/reservation.js';
 import type { ImportedSlots } from './rdb-encoder.js';
 import type { KeyMetadata } from './values/format.js';
 import { readerFor } from './values/formats.js';
-import { type AuxiliaryLoad, ModuleFormats } from './values/module.js';
+import { type AuxiliaryLoad, HINT_PREFIX, ModuleFormats } from './values/module.js';
 import { LACKED_TYPES } from './values/redis.js';
 
 /** The file cannot be loaded. */
@@ -431,8 +431,12 @@ export class RdbLoader {
     const name = reader.string();
     const value = reader.string();
     if (name === null || value === null) return;
-    this.options.inspector?.auxField(name, value, this.offset + reader.at);
-    this.options.listener.auxField(toLatin1(name, 0, name.length), value);
+    const { inspector, listener } = this.options;
+    const text = toLatin1(name, 0, name.length);
+    // Hints cannot keep a file from loading, so a check has no use for them.
+    if (inspector !== undefined && text.startsWith(HINT_PREFIX)) return;
+    inspector?.auxField(name, value, this.offset + reader.at);
+    listener.auxField(text, value);
   }
 
   private readFunctions(): void {

@@ -243,7 +243,7 @@ export class Snapshot implements SnapshotGuard {
       if (this.frozenCount > 0) this.continueLargeValue();
       else if (this.tableIndex < this.tables.length)
         this.walk(this.tables[this.tableIndex] as TableWalk);
-      else this.end();
+      else if (!this.encoder.continueTail?.()) this.end();
       if (this.out.size >= CHUNK_BYTES) this.handOver();
       if (isOver()) return this.done;
     }

@@ -3,7 +3,8 @@
  *
  * An index gives each key that it covers a small document number (`store/documents.ts`). Each field has a structure from
  * values to those numbers: an inverted index for words and tags, a sorted list for numbers, and a flat or HNSW index
- * for vectors. All of them live in the arena, and are updated when a command ends. Only definitions are saved.
+ * for vectors. All of them live in the arena, and are updated when a command ends. Only definitions and the links
+ * of HNSW graphs are saved.
  *
  * A query is parsed into a tree of `QueryNode`s. `QueryEvaluator` turns the tree into a bitmap of documents from the
  * postings; `DocumentMatcher` judges single documents, where that is cheaper or positions matter. The work is done by

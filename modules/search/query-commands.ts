@@ -60,7 +60,7 @@ function answerQuery(
   if (
     !call.mayBlock &&
     !call.clock.isMovedByHand &&
-    scope.index.unscannedKeys > host.settings['backfill-batch-size']
+    scope.index.backlog > host.settings['backfill-batch-size']
   ) {
     throw NOT_READY;
   }

@@ -10,6 +10,7 @@ import { IndexExpiry } from './index/deletion.js';
 import { countsOf } from './index/info.js';
 import { metricsOf } from './index/metrics.js';
 import { Registry } from './index/registry.js';
+import { GraphHints } from './rdb/graph-hints.js';
 import { auxiliaryData } from './rdb/section.js';
 import type { SearchSettings } from './syntax/settings.js';
 
@@ -26,6 +27,7 @@ export class SearchState implements ModuleState {
   readonly requests = { started: 0, running: 0, successful: 0, hybrid: 0, nonvector: 0, vector: 0 };
   private readonly host: SearchHost;
   private readonly expiry: IndexExpiry;
+  private readonly graphs: GraphHints;
 
   constructor(host: SearchHost) {
     this.host = host;
@@ -33,7 +35,8 @@ export class SearchState implements ModuleState {
     this.expiry = new IndexExpiry(host, this.registry);
     this.dialect = DIALECTS[host.emulate];
     this.cursors = new Cursors(host.keyspace);
-    this.aux = auxiliaryData(host.keyspace, this.registry);
+    this.graphs = new GraphHints(host, this.registry);
+    this.aux = { ...auxiliaryData(host.keyspace, this.registry), hints: this.graphs };
     if (host.cluster !== null) this.peer = new SearchCluster(host, host.cluster, this.registry);
   }
 
@@ -84,8 +87,9 @@ export class SearchState implements ModuleState {
   loaded(reportsKeys: boolean): void {
     for (const index of this.registry.all) {
       index.touch();
-      if (reportsKeys) index.endBackfill();
+      if (reportsKeys) index.skipBackfill();
     }
+    this.graphs.loaded();
     // The cluster's catalog may have more indexes than the data, and readiness depends on those too.
     this.peer?.gossip.indexesChanged();
   }
@@ -117,6 +121,7 @@ export class SearchState implements ModuleState {
 
   close(): void {
     for (const index of this.registry.all) this.registry.drop(index, true);
+    this.graphs.discard();
     this.cursors.sweep();
     this.peer?.kept.sweep();
   }

@@ -98,7 +98,25 @@ export interface AuxiliaryData {
    * preamble, and for replicas after `server.restore`.
    */
   rewrite?(): readonly AuxiliaryRequest[];
+  /** @internal */
+  readonly hints?: Hints;
 }
+
+/**
+ * Derived data that saves work after a load. Each piece is an AUX field after the sections of the modules, which other
+ * readers skip. Pieces are written while commands run, so they need not agree with the keys of the file.
+ *
+ * @internal
+ */
+export interface Hints {
+  /** Called when a snapshot begins. Each step is short, and gives a piece or null. They may never be run to their end. */
+  write(): Iterable<Uint8Array | null>;
+  /** The piece is valid during the call. It may be damaged, and its load may still fail. Must not throw. */
+  read(piece: Uint8Array): void;
+}
+
+/** The name of a hint's AUX field is this, followed by that of the module's section. @internal */
+export const HINT_PREFIX = 'valkey-ts-hint:';
 
 export interface AuxiliaryRequest {
   /** The number of the database to run it in. */
@@ -210,6 +228,20 @@ export class ModuleFormats {
     return sections;
   }
 
+  /** Returns the steps that write the hints for the sections as they are now. @internal */
+  hintSteps(out: RdbWriter): Generator<void, void>[] {
+    return [...this.auxiliaries].flatMap(({ hints, name }) =>
+      hints === undefined ? [] : [writeHints(HINT_PREFIX + name, hints.write(), out)],
+    );
+  }
+
+  /** Returns false if no module knows an AUX field of this name. @internal */
+  readHint(fieldName: string, piece: Uint8Array): boolean {
+    const hints = [...this.auxiliaries].find(({ name }) => HINT_PREFIX + name === fieldName)?.hints;
+    hints?.read(piece);
+    return hints !== undefined;
+  }
+
   /** As `auxiliarySections`, in the form of requests. */
   auxiliaryRequests(): AuxiliaryRequest[] {
     return this.kept?.requests ?? [...this.auxiliaries].flatMap((data) => data.rewrite?.() ?? []);
@@ -252,6 +284,23 @@ export class ModuleFormats {
     if (later === undefined) return load();
     later.push(load);
     return null;
+  }
+}
+
+/** Pieces are not compressed, because a reader fails on a damaged compressed string. */
+function* writeHints(
+  fieldName: string,
+  pieces: Iterable<Uint8Array | null>,
+  out: RdbWriter,
+): Generator<void, void> {
+  for (const piece of pieces) {
+    if (piece !== null) {
+      out.byte(Opcode.aux);
+      out.string(latin1(fieldName));
+      out.length(piece.length);
+      out.raw(piece);
+    }
+    yield;
   }
 }
 

@@ -29,7 +29,11 @@ export function writeCopy(
     {
       keyspace,
       sink: { write: (bytes) => chunks.push(bytes), isFull: false },
-      facts: { ...rdbSave.facts(false), access: accessClock.isLfu ? 'frequency' : 'idle' },
+      facts: {
+        ...rdbSave.facts(false),
+        access: accessClock.isLfu ? 'frequency' : 'idle',
+        omitsHints: true,
+      },
       checksum: false,
       keyDelayUsec: () => 0,
       ...(!withHidden && hiddenSlots?.isEmpty === false && { slots: allBut(hiddenSlots) }),

@@ -12,7 +12,7 @@ import {
   RdbLoader,
 } from '../../persistence/rdb-load.js';
 import { fileErrorText, pathOf, systemErrorText } from '../../persistence/strerror.js';
-import type { AuxiliaryLoad } from '../../persistence/values/module.js';
+import { type AuxiliaryLoad, ModuleFormats } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { traceOf } from '../../protocol/thrown.js';
@@ -335,7 +335,7 @@ export class Loading {
   }
 
   private listener(rules: LoadRules, isCompressed: boolean): LoadListener {
-    const { config, effects, lifecycle, log } = this.context;
+    const { config, effects, keyspace, lifecycle, log } = this.context;
     const { functions } = this.parts.scripts;
     const { tempData } = rules;
     let emptyKeys = 0;
@@ -348,7 +348,10 @@ export class Loading {
         this.hasEmptied = true;
         this.empty();
       },
-      auxField: (name, value) => this.handleAuxField(name, toLatin1(value, 0, value.length)),
+      auxField: (name, value) => {
+        if (!keyspace.singleton(ModuleFormats).readHint(name, value))
+          this.handleAuxField(name, toLatin1(value, 0, value.length));
+      },
       functionLibrary: (code) => {
         if (tempData === undefined) return functions.loadFromFile(code, rules.replaces);
         tempData.functionLibraries.push(toLatin1(code, 0, code.length));

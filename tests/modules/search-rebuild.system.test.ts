@@ -31,6 +31,9 @@ const write = (server, random, n) => server.call('HSET', `k${n}`, 'n', n, 'v', d
 const find = (server, index, query, vector) =>
   server.call('FT.SEARCH', index, query, 'NOCONTENT', 'PARAMS', 2, 'q', vector, 'DIALECT', 2);
 
+/** So narrow a search misses some neighbors, depending on the graph. */
+const guess = (server, vector) => find(server, 'graph', '*=>[KNN 1 @v $q EF_RUNTIME 1]', vector);
+
 async function fill(server, random) {
   for (let n = 0; n < COUNT; n++) await write(server, random, n);
 }
@@ -88,22 +91,46 @@ const LOADS = {
   'DEBUG RELOAD': async (_t, server) => void (await server.call('DEBUG', 'RELOAD')),
   'a merged file': async (_t, server) =>
     void (await server.call('DEBUG', 'RELOAD', 'NOFLUSH', 'MERGE')),
-  'a full sync': async (t, server) => {
-    const replica = await start(t);
-    await replica.server.call('REPLICAOF', '127.0.0.1', server.port);
-    await untilReply(() => replica.server.call('INFO', 'replication'), /link_status:up/);
-    return replica;
-  },
+  'a full sync': (t, server) => startReplica(t, server, 'disabled'),
+  'a diskless sync': (t, server) => startReplica(t, server, 'flush-before-load'),
+  'a swapped sync': (t, server) => startReplica(t, server, 'swapdb'),
 };
 
+async function startReplica(t, primary, disklessLoad) {
+  const replica = await start(t, { config: { 'repl-diskless-load': disklessLoad } });
+  await replica.server.call('REPLICAOF', '127.0.0.1', primary.port);
+  await untilReply(() => replica.server.call('INFO', 'replication'), /link_status:up/);
+  return replica;
+}
+
 for (const [name, load] of Object.entries(LOADS)) {
-  t.test(`after ${name}, a server is ready and answers before its graph is linked`, async (t) => {
+  const config = { appendonly: name === 'an AOF' ? 'yes' : 'no', 'repl-diskless-sync-delay': 0 };
+
+  t.test(`after ${name}, a graph is the same without any linking`, async (t) => {
     const random = seeded(t);
-    const config = { appendonly: name === 'an AOF' ? 'yes' : 'no', 'repl-diskless-sync-delay': 0 };
     const first = await start(t, { config });
     await createIndexes(first.server);
     await fill(first.server, random);
     t.equal((await infoOf(first.server)).mutation_queue_size, '0', 'a write links its vector');
+    if (name === 'an AOF') {
+      await first.server.call('BGREWRITEAOF');
+      await untilReply(() => first.server.call('INFO', 'persistence'), /aof_rewrite_in_progress:0/);
+    }
+    const queries = Array.from({ length: 100 }, () => draw(random));
+    const guesses = (server) => Promise.all(queries.map((query) => guess(server, query)));
+    const before = await guesses(first.server);
+
+    const { readiness, server } = (await load(t, first.server)) ?? first;
+    t.equal(await readiness(), REBUILDING);
+    t.strictSame(await guesses(server), before);
+    t.matchStrict(await infoOf(server), { num_docs: COUNT, state: 'ready' });
+  });
+
+  t.test(`after ${name}, a server is ready and answers before its graph is linked`, async (t) => {
+    const random = seeded(t);
+    const first = await start(t, { config });
+    await fill(first.server, random);
+    await createIndexes(first.server);
 
     const { clock, readiness, server } = (await load(t, first.server)) ?? first;
     t.equal(await readiness(), REBUILDING);
@@ -223,9 +250,7 @@ t.test('on a manual clock, FT.INFO and advancing the time build the same graph',
     t.match(await server.call('INFO', 'search_indexing'), 'IN_PROGRESS');
     await link(server);
     t.match(await server.call('INFO', 'search_indexing'), 'NO_ACTIVITY');
-    // So narrow a search misses some neighbors, depending on the graph.
-    const guess = () => find(server, 'graph', '*=>[KNN 1 @v $q EF_RUNTIME 1]', draw(random));
-    answers.push(await Promise.all(Array.from({ length: 200 }, guess)));
+    answers.push(await Promise.all(Array.from({ length: 200 }, () => guess(server, draw(random)))));
   }
   t.strictSame(answers[0], answers[1]);
 });

@@ -4,8 +4,10 @@ import { dropInSteps } from '../../modules/search/index/deletion.js';
 import { SearchIndex } from '../../modules/search/index/search-index.js';
 import { finish } from '../../modules/search/store/work-budget.js';
 import { Graph } from '../../modules/search/vector/hnsw.js';
+import { Nodes } from '../../modules/search/vector/nodes.js';
 import { Rows } from '../../modules/search/vector/rows.js';
 import { temporaryFolder } from '../helpers/program.js';
+import { beginSnapshot, MemorySink } from '../helpers/rdb.js';
 import { floats, startWithIndex, startWithSearch, wordsOf } from '../helpers/search.js';
 import { seeded } from '../helpers/seeded.js';
 
@@ -24,7 +26,7 @@ async function start(t, size) {
   await run(`FT.CREATE i TEMPORARY 1000 SKIPINITIALSCAN ${SCHEMA}`);
   await forAll("'HSET', n, 't', 'word' .. n, 'v', struct.pack('<f', n)");
   const { host, state } = server.engine.modules.loaded.find((one) => one.state?.registry);
-  return { call, clock, forAll, host, index: state.registry.all[0], run, state };
+  return { call, clock, forAll, host, index: state.registry.all[0], run, server, state };
 }
 
 /** Runs slices on a clock that advances whenever it is read, so that each takes a few steps. */
@@ -46,6 +48,14 @@ function* after(parts, action) {
 const JOBS = {
   'a backfill and its linking': (parts) => after(parts, () => parts.run(`FT.CREATE j ${SCHEMA}`)),
   'FT.ALTER': (parts) => after(parts, () => parts.run('FT.ALTER i SCHEMA ADD n NUMERIC')),
+  *'the saving of a graph'({ server }) {
+    const snapshot = beginSnapshot(server.engine, new MemorySink());
+    while (!snapshot.step(() => true)) yield;
+  },
+  async 'the restoration of a graph'(parts) {
+    await parts.run('DEBUG RELOAD');
+    return slices(parts);
+  },
   'a drop or flush': (parts) => after(parts, () => parts.state.flushed([parts.index.database])),
   DD: ({ host, index, state }) => dropInSteps(host, state.registry, index),
   'the end of a TEMPORARY index'(parts) {
@@ -73,6 +83,8 @@ async function workOf(t, job, size) {
     [SearchIndex.prototype, 'indexKey'],
     [Graph.prototype, 'linkNext'],
     [Graph.prototype, 'remove'],
+    [Graph.prototype, 'isNewerThan'],
+    [Nodes.prototype, 'link'],
     [arena, 'release'],
     [entries, 'key'],
   ];

@@ -26,7 +26,7 @@ export function countsOf(index: SearchIndex): IndexCounts {
     occurrences: terms.occurrences,
     terms: terms.size,
     failures: index.failures,
-    backfills: Number(!index.isReady || index.unlinkedVectors > 0),
+    backfills: Number(index.isBuilding),
     keys: index.database.keys.size,
     unscannedKeys: index.unscannedKeys + index.unlinkedDocuments,
   };

@@ -3,7 +3,7 @@
  *
  * A write is indexed when its command ends, in place. Keys that were there before the index are read in the background,
  * the backfill; a query finishes that first, so it never answers from a part of the keys. The backfill only stores
- * vectors. They are linked into their graphs afterwards, and no query waits for that.
+ * vectors, and restores saved graphs. The other vectors are linked afterwards, and no query waits for that.
  */
 
 import { elapsedWithSkips, expiredBefore } from '../../../datatypes/clock.js';
@@ -20,7 +20,7 @@ import { Documents } from '../store/documents.js';
 import { NameQueue } from '../store/name-queue.js';
 import { NameBuffer } from '../store/names.js';
 import { NumberIndex } from '../store/number-index.js';
-import type { CpuSteps } from '../store/work-budget.js';
+import { type CpuSteps, finish } from '../store/work-budget.js';
 import { failure } from '../syntax/arguments.js';
 import type { Edition } from '../syntax/edition.js';
 import { parseNumber } from '../syntax/numbers.js';
@@ -87,6 +87,8 @@ export class SearchIndex {
   failures = 0;
   /** How often a key did not satisfy FILTER. */
   rejections = 0;
+  /** What the backfill does when it has indexed all keys. */
+  finalSteps: CpuSteps | null = null;
   isClosed = false;
   /** Whether it was closed to be rebuilt with more fields. */
   isAltered = false;
@@ -331,9 +333,18 @@ export class SearchIndex {
     return this.vectorIndexes.some((vectors) => vectors.linkNext());
   }
 
-  /** Takes one deleted vector out of its graph, or links one. Returns false if none was waiting. */
+  /** Whether queries do not have their full speed and recall yet. */
+  get isBuilding(): boolean {
+    return !this.isReady || this.vectorIndexes.some((one) => one.unlinked + one.owedProbes > 0);
+  }
+
+  /** Takes one deleted vector out of its graph, links one, or repairs a restored graph. Returns false if nothing was waiting. */
   graphStep(): boolean {
-    return this.vectorIndexes.some((vectors) => vectors.purgeNext()) || this.linkStep();
+    return (
+      this.vectorIndexes.some((vectors) => vectors.purgeNext()) ||
+      this.linkStep() ||
+      this.vectorIndexes.some((vectors) => vectors.probeNext())
+    );
   }
 
   /** About how many keys of the database the backfill has not seen. */
@@ -343,14 +354,25 @@ export class SearchIndex {
     return Math.max(database.keys.size - backfill.scan.scanned, 0) + this.pending.size;
   }
 
+  /** About how many keys a query would have to work through before it can begin. */
+  get backlog(): number {
+    const restoresGraph = this.vectorIndexes.some(({ isRestoring }) => isRestoring);
+    return this.unscannedKeys + (restoresGraph ? this.unlinkedDocuments : 0);
+  }
+
   startBackfill(cause: BackfillCause, scan: BackfillScan): void {
     this.endBackfill();
     this.backfill = { cause, scan };
     scan.members.add(this);
   }
 
-  /** Also for when `keyChanged` is about to be called for each key. */
-  endBackfill(): void {
+  /** For when `keyChanged` is about to be called for each key. */
+  skipBackfill(): void {
+    if (this.finalSteps !== null) finish(this.finalSteps);
+    this.endBackfill();
+  }
+
+  private endBackfill(): void {
     this.backfill?.scan.members.remove(this);
     this.backfill = null;
   }
@@ -371,7 +393,8 @@ export class SearchIndex {
     const key = this.pending.shift();
     if (key !== undefined) this.updateOrSkip(key);
     else if (scan?.isDone === false) scan.step(this.database);
-    if (scan?.isDone && this.pending.size === 0) this.endBackfill();
+    if (!scan?.isDone || this.pending.size > 0) return;
+    if (this.finalSteps?.next().done !== false) this.endBackfill();
   }
 
   /** Finishes the backfill, indexes the stale keys, and takes out what has expired. */

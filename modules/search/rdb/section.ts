@@ -3,7 +3,7 @@
  * followed by its supplements. A supplement is a header and chunks, ended by an empty string.
  *
  * Only definitions are kept, and indexes are rebuilt from the keys. So supplements are passed over when loading, and
- * written empty: valkey-search needs them, and then indexes the keys anew too.
+ * written empty: valkey-search needs them, and then indexes the keys anew too. Our own graphs are in `graph-hints.ts`.
  */
 import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';

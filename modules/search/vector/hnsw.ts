@@ -21,17 +21,16 @@ import { NO_NODE, type Nodes } from './nodes.js';
 import type { Rows } from './rows.js';
 import { Walk } from './walk.js';
 
-/** A greater M has this effect: each node reserves room for all its links, and more of them find nothing more. */
-const MAX_M = 256;
 /** `select` examines this many candidates at a time, as it may not need the rest. */
 const SELECTION_WINDOW = 32;
 /** With fewer, a graph with a small M loses recall when its oldest nodes are removed. */
-const PROBES_PER_REMOVAL = 4;
+export const PROBES_PER_REMOVAL = 4;
 /** Narrower than a query, so that a probe fails first. */
 const PROBE_WIDTH = 2;
 /** Steps of the golden ratio spread the probes evenly over the rows, even while their number changes. */
 const PROBE_STEP = (Math.sqrt(5) - 1) / 2;
 const ALL_STEPS = Number.POSITIVE_INFINITY;
+const STAMP_MASK = 2 ** 31 - 1;
 
 export interface GraphOptions {
   readonly m: number;
@@ -48,13 +47,15 @@ export interface GraphQuery {
 
 export class Graph {
   readonly links: GraphLinks;
+  readonly nodes: Nodes;
+  readonly rows: Rows;
+  /** A node of the top layer, where every search begins. */
+  entry = NO_NODE;
+  /** Counts the calls of `linkNext`, modulo 2^31. */
+  insertions = 0;
 
-  private readonly nodes: Nodes;
-  private readonly rows: Rows;
   private readonly m: number;
   private readonly efConstruction: number;
-  /** A node of the top layer, where every search begins. */
-  private entry = NO_NODE;
   /** The row of the last probe, as a fraction of the linked rows. */
   private probePosition = 0;
   private readonly walk: Walk;
@@ -68,9 +69,9 @@ export class Graph {
   constructor(arena: Arena, nodes: Nodes, rows: Rows, { m, efConstruction }: GraphOptions) {
     this.nodes = nodes;
     this.rows = rows;
-    this.m = Math.max(2, Math.min(m, MAX_M));
+    this.links = new GraphLinks(arena, nodes, m);
+    this.m = this.links.m;
     this.efConstruction = Math.max(efConstruction, this.m);
-    this.links = new GraphLinks(arena, nodes, this.m);
     this.walk = new Walk({ nodes, rows, links: this.links });
     this.list = new Int32Array(2 * this.m + 1);
     this.listRows = new Int32Array(Math.max(this.list.length, SELECTION_WINDOW));
@@ -87,6 +88,8 @@ export class Graph {
     const { links, nodes, walk } = this;
     const node = nodes.ofRow[nodes.linked++] as number;
     const [level, top] = [links.levelOf(node), links.levelOf(this.entry)];
+    links.setStamp(node, this.insertions);
+    this.insertions = (this.insertions + 1) & STAMP_MASK;
     // Links to a node that had its number may lead to it.
     const isOther = (other: number) => other !== node;
     const lists: Int32Array[] = [];
@@ -100,19 +103,33 @@ export class Graph {
       lists[layer] = neighbors;
       start = neighbors[0] as number;
     }
-    // A tombstone gets no copies: a paused scan would miss the one that takes its row.
-    const original = lists[0]?.find(
-      (other) => (nodes.documents[other] as number) >= 0 && this.areEqual(node, other),
-    );
+    const original = lists[0]?.find((other) => this.mayBeCopy(node, other));
     if (original !== undefined) {
       links.addCopy(original, node);
       return;
     }
     for (const [layer, neighbors] of lists.entries()) {
-      links.write(node, layer, neighbors, neighbors.length);
+      // A node of a saved graph keeps the links that it still has: its neighbors may depend on them.
+      for (const neighbor of neighbors) this.link(node, neighbor, layer);
       for (const neighbor of neighbors) this.link(neighbor, node, layer);
     }
     if (level > top) this.entry = node;
+  }
+
+  /** Whether a node was inserted since `insertions` had this value. */
+  isNewerThan(node: number, insertions: number): boolean {
+    const stamp = this.links.stampOf(node);
+    const since = (count: number) => (count - insertions) & STAMP_MASK;
+    return stamp >= 0 && since(stamp) < since(this.insertions);
+  }
+
+  /** A tombstone gets no copies: a paused scan would miss the one that takes its row. */
+  mayBeCopy(node: number, original: number): boolean {
+    const { nodes, rows } = this;
+    return (
+      (nodes.documents[original] as number) >= 0 &&
+      rows.equals(nodes.rows[node] as number, rows.vector(nodes.rows[original] as number))
+    );
   }
 
   /** The node to remove in place of this one: a copy if it has any, whose document it then has to take. */
@@ -151,7 +168,7 @@ export class Graph {
    * Searches for the vector of one node. Where the search ends short of the node, the two are linked. `select` tends to
    * keep such a link, because no other neighbor is nearer to the node.
    */
-  private probeNext(): void {
+  probeNext(): void {
     const { links, nodes, walk } = this;
     this.probePosition = (this.probePosition + PROBE_STEP) % 1;
     const node = nodes.ofRow[Math.floor(this.probePosition * nodes.linked)] as number;
@@ -319,11 +336,6 @@ export class Graph {
       if (node === first) return false;
     }
     return true;
-  }
-
-  private areEqual(one: number, other: number): boolean {
-    const { nodes, rows } = this;
-    return rows.equals(nodes.rows[one] as number, rows.vector(nodes.rows[other] as number));
   }
 
   private measureFrom(node: number): void {

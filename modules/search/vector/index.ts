@@ -16,7 +16,9 @@ import { BATCH, decodeVector, kernelError, type Metric, normOf } from './distanc
 import { Graph } from './hnsw.js';
 import { NeighborHeap } from './neighbor-heap.js';
 import { NO_NODE, Nodes } from './nodes.js';
+import { Restoration } from './restoration.js';
 import { Rows } from './rows.js';
+import type { SavedGraph } from './saved-graph.js';
 
 export interface VectorOptions {
   readonly algorithm: 'FLAT' | 'HNSW';
@@ -60,7 +62,11 @@ export class VectorIndex {
   private readonly options: VectorOptions;
   private readonly nodes: Nodes;
   private readonly rows: Rows;
-  private readonly graph: Graph | null;
+  readonly graph: Graph | null;
+  /** From `beginRestoring` until `restore` has ended. Nothing may be linked or searched meanwhile. */
+  private restoration: Restoration | null = null;
+  /** The probes that a restored graph still needs, because it has lost nodes. */
+  owedProbes = 0;
   private readonly decoded: Float32Array;
   readonly rowsPerStep: number;
   /** Their numbers are -1, -2 and so on. */
@@ -102,6 +108,37 @@ export class VectorIndex {
     return true;
   }
 
+  /** Makes one of the `owedProbes`. Returns false if there was none. */
+  probeNext(): boolean {
+    if (this.owedProbes === 0) return false;
+    this.owedProbes--;
+    this.graph?.probeNext();
+    return true;
+  }
+
+  get isRestoring(): boolean {
+    return this.restoration !== null;
+  }
+
+  /** From now on, `set` gives vectors their links from a saved graph, which the index then owns. Returns false if it does not fit. */
+  beginRestoring(saved: SavedGraph): boolean {
+    const { graph, options } = this;
+    if (graph === null || this.nodes.linked > 0 || !saved.fits(options)) return false;
+    this.restoration = new Restoration(graph, saved);
+    return true;
+  }
+
+  /** Links the vectors that have their saved links. To be called when all are stored. */
+  *restore(): CpuSteps {
+    if (this.restoration !== null) this.owedProbes = yield* this.restoration.link();
+    this.endRestoring();
+  }
+
+  private endRestoring(): void {
+    this.restoration?.saved.discard();
+    this.restoration = null;
+  }
+
   has(document: number): boolean {
     return document >= 0 && this.nodes.find(document) !== NO_NODE;
   }
@@ -117,12 +154,15 @@ export class VectorIndex {
     const decoded = decodeVector(this.options.metric, vector, this.decoded);
     const row = nodes.rows[nodes.find(document)];
     if (row !== undefined && rows.equals(row, decoded)) return;
+    // The repair of a half-restored graph would drop the links to its other half.
+    if (this.restoration !== null) this.remove(document);
     // A new vector takes the place of a tombstone, so that writes cannot outrun the background.
-    if (row === undefined) this.purgeNext();
+    else if (row === undefined) this.purgeNext();
     else this.erase(document);
     if (this.options.metric === 'IP') this.maxNorm = Math.max(this.maxNorm, normOf(decoded) || 0);
     nodes.reserve();
-    const block = graph?.allocate(this.keyspace.random) ?? NONE;
+    const block =
+      this.restoration?.blockOf(decoded) || (graph?.allocate(this.keyspace.random) ?? NONE);
     try {
       rows.push(decoded);
     } catch (error) {
@@ -131,6 +171,7 @@ export class VectorIndex {
     }
     const node = nodes.add(document);
     graph?.links.attach(node, block);
+    this.restoration?.added(node);
   }
 
   remove(document: number): void {
@@ -175,6 +216,7 @@ export class VectorIndex {
   }
 
   *free(): CpuSteps {
+    this.endRestoring();
     this.countTombstones(-this.tombstones);
     this.rows.clear();
     yield* this.graph?.free() ?? [];

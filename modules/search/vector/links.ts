@@ -8,25 +8,29 @@ import type { Arena, Ref } from '../../../datatypes/store/arena.js';
 import type { Nodes } from './nodes.js';
 
 /**
- * Words of a block: the reference count, the level, the next and the previous node with the same vector, then the lists
- * from layer 0 up, each with its length first.
+ * Words of a block: the reference count, the level, the next and the previous node with the same vector, the stamp, then
+ * the lists from layer 0 up, each with its length first.
  */
 const LEVEL = 1;
 const NEXT_COPY = 2;
 const PREVIOUS_COPY = 3;
-const LISTS = 4;
+const STAMP = 4;
+const LISTS = 5;
 
-export class GraphLinks {
+/** A greater M has this effect: each node reserves room for all its links, and more of them find nothing more. */
+const MAX_M = 256;
+
+/** The blocks themselves, which need not belong to nodes yet. */
+export class LinkBlocks {
   bytes = 0;
+  /** The effective M. */
+  readonly m: number;
 
-  private readonly arena: Arena;
-  private readonly nodes: Nodes;
-  private readonly m: number;
+  protected readonly arena: Arena;
 
-  constructor(arena: Arena, nodes: Nodes, m: number) {
+  constructor(arena: Arena, m: number) {
     this.arena = arena;
-    this.nodes = nodes;
-    this.m = m;
+    this.m = Math.max(2, Math.min(m, MAX_M));
   }
 
   /** The most links that a node has on a layer. */
@@ -39,6 +43,7 @@ export class GraphLinks {
     const ref = this.arena.allocate(4 * this.listAt(level + 1));
     const [words, at] = [this.arena.words[ref >>> 16] as Int32Array, (ref & 0xffff) << 2];
     words[at + LEVEL] = level;
+    words[at + STAMP] = 0;
     for (let layer = 0; layer <= level; layer++) words[at + this.listAt(layer)] = 0;
     this.bytes += this.arena.capacity(ref);
     return ref;
@@ -47,6 +52,33 @@ export class GraphLinks {
   release(ref: Ref): void {
     this.bytes -= this.arena.capacity(ref);
     this.arena.release(ref);
+  }
+
+  /** Takes over a block that `owner` has allocated. */
+  takeOver(ref: Ref, owner: LinkBlocks): void {
+    owner.bytes -= this.arena.capacity(ref);
+    this.bytes += this.arena.capacity(ref);
+  }
+
+  /** Sets a list of a block. */
+  fill(ref: Ref, layer: number, neighbors: Int32Array, count: number): void {
+    const words = this.arena.words[ref >>> 16] as Int32Array;
+    const at = ((ref & 0xffff) << 2) + this.listAt(layer);
+    words[at] = count;
+    for (let i = 0; i < count; i++) words[at + 1 + i] = neighbors[i] as number;
+  }
+
+  protected listAt(layer: number): number {
+    return layer === 0 ? LISTS : LISTS + this.m + layer * (this.m + 1);
+  }
+}
+
+export class GraphLinks extends LinkBlocks {
+  private readonly nodes: Nodes;
+
+  constructor(arena: Arena, nodes: Nodes, m: number) {
+    super(arena, m);
+    this.nodes = nodes;
   }
 
   /** Gives a node its block. */
@@ -66,6 +98,20 @@ export class GraphLinks {
   /** The top layer of a node; -1 if it is removed, not linked yet, or a copy. */
   levelOf(node: number): number {
     return this.nodes.isLinked(node) ? this.word(node, LEVEL) : -1;
+  }
+
+  /** The top layer that the block of an unlinked node has room for. */
+  plannedLevelOf(node: number): number {
+    return this.word(node, LEVEL);
+  }
+
+  /** Where a node is from: `Graph.insertions` when it was inserted, or the complement of its number in a saved graph. */
+  stampOf(node: number): number {
+    return this.word(node, STAMP);
+  }
+
+  setStamp(node: number, stamp: number): void {
+    this.setWord(node, STAMP, stamp);
   }
 
   /** The nodes with the same vector form a ring. */
@@ -97,6 +143,14 @@ export class GraphLinks {
     return count;
   }
 
+  /** As `read`, with all numbers that the list has. */
+  readUnchecked(node: number, layer: number, into: Int32Array): number {
+    const at = this.listAt(layer);
+    const count = this.word(node, at);
+    for (let i = 0; i < count; i++) into[i] = this.word(node, at + 1 + i);
+    return count;
+  }
+
   has(from: number, to: number, layer: number): boolean {
     const ref = this.nodes.links[from] as number;
     const words = this.arena.words[ref >>> 16] as Int32Array;
@@ -106,11 +160,7 @@ export class GraphLinks {
   }
 
   write(node: number, layer: number, neighbors: Int32Array, count: number): void {
-    const ref = this.nodes.links[node] as number;
-    const words = this.arena.words[ref >>> 16] as Int32Array;
-    const at = ((ref & 0xffff) << 2) + this.listAt(layer);
-    words[at] = count;
-    for (let i = 0; i < count; i++) words[at + 1 + i] = neighbors[i] as number;
+    this.fill(this.nodes.links[node] as number, layer, neighbors, count);
   }
 
   private word(node: number, index: number): number {
@@ -121,9 +171,5 @@ export class GraphLinks {
   private setWord(node: number, index: number, value: number): void {
     const ref = this.nodes.links[node] as number;
     (this.arena.words[ref >>> 16] as Int32Array)[((ref & 0xffff) << 2) + index] = value;
-  }
-
-  private listAt(layer: number): number {
-    return layer === 0 ? LISTS : LISTS + this.m + layer * (this.m + 1);
   }
 }

@@ -70,6 +70,12 @@ export class Nodes {
     return node;
   }
 
+  /** Makes an unlinked node the last linked one: it swaps rows with the first unlinked one. */
+  link(node: number): void {
+    this.place(this.ofRow[this.linked] as number, this.rows[node] as number);
+    this.place(node, this.linked++);
+  }
+
   /** Makes a linked node the first unlinked one: it swaps rows with the last linked one. */
   unlink(node: number): void {
     this.place(this.ofRow[--this.linked] as number, this.rows[node] as number);

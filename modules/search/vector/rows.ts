@@ -124,6 +124,13 @@ export class Rows {
     if (from !== to) this.vector(to).set(this.vector(from));
   }
 
+  swap(one: number, other: number): void {
+    if (one === other) return;
+    const kept = this.vector(one).slice();
+    this.copy(other, one);
+    this.vector(other).set(kept);
+  }
+
   /** Removes a row. The last one takes its place. */
   remove(row: number): void {
     const last = --this.count;
