@@ -3,7 +3,7 @@
  *
  * That happens when the load has ended: until then an index may not exist, or an AOF may replace it.
  */
-import type { Hints } from '../../../persistence/values/module.js';
+import type { ModuleHints } from '../../../persistence/values/module.js';
 import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { ModuleHost } from '../../module.js';
 import type { VectorFieldIndex } from '../index/fields.js';
@@ -48,7 +48,7 @@ function* piecesOf(fields: readonly GraphField[]): Generator<Uint8Array | null, 
   }
 }
 
-export class GraphHints implements Hints {
+export class GraphHints implements ModuleHints {
   private readonly host: ModuleHost<unknown>;
   private readonly registry: Registry;
   /** Those of the load in progress, by `nameOf`. */
