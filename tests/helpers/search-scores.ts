@@ -83,12 +83,13 @@ function randomLeaf(random) {
   const scope = fields === FIELDS ? '' : `@${fields.join('|')}:`;
   const term = (test) => ({
     fits: (word, field) => fields.includes(field) && test(word, field),
+    fitsAnywhere: test,
     matches: (document) =>
       fields.some((field) => document[field]?.some((word) => test(word, field))),
   });
   if (random.int(4) > 0) {
     const [text, test] = oneOf(random, Object.entries(TERMS));
-    return { text: scope + text, ...term(test) };
+    return { text: scope + text, isExpansion: /[*%]/.test(text), ...term(test) };
   }
   const words = Array.from({ length: 2 + random.int(2) }, () => oneOf(random, WORDS));
   return {
@@ -117,10 +118,20 @@ export function naiveRanking(documents: Map<string, object>, weights, query, sco
       if (node.isUnion && scorer === 'DISMAX') return Math.max(...shares);
       return (node.weight ?? 1) * shares.reduce((sum, one) => sum + one);
     }
-    const frequency = frequencyOf(document, node.fits);
+    if (!scorer.startsWith('BM25STD')) return termScore(document, node.fits);
+    if (!node.isExpansion) return termScore(document, node.fitsAnywhere);
+    const found = FIELDS.flatMap(
+      (field) => document[field]?.filter((word) => node.fits(word, field)) ?? [],
+    );
+    return Math.max(...found.map((own) => termScore(document, (word) => word === own)));
+  };
+  const termScore = (document, fits) => {
+    const frequency = frequencyOf(document, fits);
     if (frequency === 0) return 0;
     const max = Math.max(...WORDS.map((own) => frequencyOf(document, (word) => word === own)));
-    const having = all.filter(node.matches).length;
+    const having = all.filter((one) =>
+      FIELDS.some((field) => one[field]?.some((word) => fits(word, field))),
+    ).length;
     return SCORERS[scorer]({
       count: all.length,
       frequency,

@@ -35,7 +35,7 @@ t.test('the syntax of queries', async (t) => {
     '*oat | *igh*': 'ac',
     '@title|body:light': 'c',
     '@price:[80 80] ~hat': 'cb',
-    '(*) (@kind:{*blue | *ho*})': 'ab',
+    '(*) (@kind:{*blue | *ho*})': 'ba',
     '@kind:{"dark-blue"}': 'a',
     '$w | @kind:{$k}': 'ba',
     '@price:[($n +inf]': 'a',
@@ -157,7 +157,7 @@ t.test('fields that are missing or empty', async (t) => {
     'HSET c t blue',
   ]);
   t.strictSame([await keys('ismissing(@t)'), await keys('-ismissing(@t)')], ['a', 'bc']);
-  t.strictSame([await keys('@t:{""|blue}'), await keys('@x:""')], ['bc', 'a']);
+  t.strictSame([await keys('@t:{""|blue}'), await keys('@x:""')], ['cb', 'a']);
   await t.rejects(keys('ismissing(@x)'), /to be defined with 'INDEXMISSING'/);
 });
 

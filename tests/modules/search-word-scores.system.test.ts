@@ -1,7 +1,12 @@
-/** valkey-search's scorer against a plain model of its documented formula. */
+/** valkey-search's scorer against a plain model of its documented formula, and the cost of expansions in both modes. */
 import assert from 'node:assert/strict';
 import t from 'tap';
+import { SearchCluster } from '../../modules/search/cluster/cluster.js';
+import { QueryEvaluator } from '../../modules/search/query/evaluation.js';
 import { runSearch } from '../../modules/search/query/search.js';
+import { InvertedIndex } from '../../modules/search/store/inverted-index.js';
+import { createCluster } from '../../server/index.js';
+import { closing } from '../helpers/closing.js';
 import { startCluster } from '../helpers/library.js';
 import { runSize } from '../helpers/long-run.js';
 import { startAfter, startWithIndex, wordsOf } from '../helpers/search.js';
@@ -20,6 +25,8 @@ const LEAVES = {
   '@b:ru*': (part) => Math.max(...WORDS.slice(0, -1).map((word) => part([word], 'b'))),
   '%cap%': (part) => part(['cup']),
   '@t:{red|blue|red}': (part) => part(['red'], 't') + part(['blue'], 't'),
+  '@t:{re*|bl*|red}': (part) =>
+    Math.max(part(['red'], 't'), part(['rent'], 't')) + part(['blue'], 't') + part(['red'], 't'),
   '@t:{re*}': (part) => Math.max(part(['red'], 't'), part(['rent'], 't')),
 };
 
@@ -111,3 +118,86 @@ t.test(
     );
   },
 );
+
+for (const emulate of ['valkey', 'redis']) {
+  t.test(`${emulate}: postings and documents give an expansion the same scores`, async (t) => {
+    const random = seeded(t);
+    const weight = emulate === 'redis' ? 'WEIGHT 0.1' : '';
+    const schema = `SCHEMA a TEXT WITHSUFFIXTRIE ${weight} b TEXT t TAG`;
+    const { call } = await startWithIndex(t, emulate, schema);
+    let isByDocuments = false;
+    t.capture(QueryEvaluator.prototype, 'prefersDocuments', () => isByDocuments);
+    const some = (words) =>
+      Array.from({ length: random.int(5) }, () => oneOf(random, words)).join();
+    const queries = ['ru*', '@b:ru*', '@a:*ing', '%ruts%', '@t:{re*}', '@t:{re*|bl*|red}'];
+    for (let round = 0; round < runSize(100, 2000); round++) {
+      await call('HSET', random.int(6), 'a', some(WORDS), 'b', some(WORDS), 't', some(TAGS));
+      const query = `(${oneOf(random, queries)}) | (${oneOf(random, queries)})`;
+      const scorer = emulate === 'redis' ? oneOf(random, ['BM25STD', 'TFIDF']) : 'BM25STD';
+      const ask = () => call('FT.SEARCH', 'i', query, 'WITHSCORES', 'NOCONTENT', 'SCORER', scorer);
+      isByDocuments = false;
+      const byPostings = await ask();
+      isByDocuments = true;
+      assert.deepEqual(await ask(), byPostings, query);
+    }
+  });
+
+  t.test(`${emulate}: ranking one match reads no postings of an expansion`, async (t) => {
+    const schema = 'SCHEMA a TEXT WITHSUFFIXTRIE b TEXT t TAG k TAG';
+    const { call } = await startWithIndex(t, emulate, schema);
+    const words = "'a', 'w' .. 1000 + n % 150 .. 'x', 't', 'sku' .. n, 'k', 'k' .. n";
+    await call('EVAL', `for n = 1, 600 do redis.call('HSET', n, ${words}) end`, 0);
+    const walks = t.capture(InvertedIndex.prototype, 'walk', InvertedIndex.prototype.walk);
+    for (const [term, exact] of [
+      ['@t:{sku*}', '@t:{sku5}'],
+      ['w1*', 'w1005x'],
+      ['%%w1005x%%', 'w1005x'],
+      ...(emulate === 'redis'
+        ? [
+            ['*0*', 'w1005x'],
+            ['@t:{*ku*}', '@t:{sku5}'],
+          ]
+        : []),
+    ]) {
+      const ask = (query) =>
+        call('FT.SEARCH', 'i', `${query} @k:{k5}`, ...wordsOf('WITHSCORES NOCONTENT VERBATIM'));
+      const expected = await ask(exact);
+      walks();
+      t.strictSame(await ask(term), expected, term);
+      const others = walks().filter(({ args: [name] }) => name !== 'k5' && name !== 'w1005x');
+      t.equal(others.length, 0);
+    }
+  });
+
+  t.test(`${emulate}: shards exchange only the counts that their matches need`, async (t) => {
+    const { answer } = SearchCluster.prototype;
+    let [isOlder, longest] = [false, 0];
+    t.capture(SearchCluster.prototype, 'answer', function (body, callerFor) {
+      longest = Math.max(longest, body.length);
+      const older = () => JSON.stringify({ ...JSON.parse(body), wantedParts: undefined });
+      return answer.call(this, isOlder ? older() : body, callerFor);
+    });
+    const options = { emulate, modules: ['search'] };
+    const cluster = closing(t, await createCluster({ ...options, shards: 2 }));
+    const single = await startAfter(t, [], options);
+    for (const server of [cluster, single]) {
+      await server.call(...wordsOf('FT.CREATE i SCHEMA a TEXT t TAG n NUMERIC'));
+      // Five documents share a tag, so another shard has it too, but in no match.
+      for (let n = 0; n < 1000; n++)
+        await server.call('HSET', n, 'a', `w${n % 7}x`, 't', `sku${n},sku${n % 200}`, 'n', n);
+    }
+    for (const [query, hasFewMatches] of [
+      ['@t:{sku*} w3* @n:[500 502]', true],
+      ['@t:{sku*} (w0x|w1x|w2x|w3x)', false],
+    ]) {
+      const request = wordsOf(`FT.SEARCH i '${query}' WITHSCORES NOCONTENT`);
+      const expected = await single.call(...request);
+      t.ok(expected[0] > 0);
+      for (isOlder of [false, true]) {
+        longest = 0;
+        t.strictSame(await cluster.nodes[0].call(...request), expected);
+        t.equal(longest < 2000, !isOlder && hasFewMatches);
+      }
+    }
+  });
+}

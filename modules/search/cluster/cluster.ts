@@ -95,6 +95,7 @@ export class SearchCluster implements ModulePeer {
           words,
           share,
           fetchedSlots: slots,
+          wantedParts: split.wantedParts,
           emulate: host.emulate,
           alwaysRanks: scope.alwaysRanks,
           addsScores: host.emulation.has(SEARCH_1_3),

@@ -8,6 +8,7 @@ import type { PeerOutcome } from '../../peers.js';
 import type { CorpusStatistics } from '../query/statistics.js';
 import { failure } from '../syntax/arguments.js';
 import type { CatalogEntry } from './catalog.js';
+import type { WantedParts } from './shard-statistics.js';
 import type { Share } from './shares.js';
 import type { AcceptedItems, SplitKind } from './split-query.js';
 
@@ -19,6 +20,7 @@ export type IndexMessage = { readonly index: CatalogEntry } & (
       /** The dialect of `words`. Nodes of earlier releases send none. */
       readonly emulate?: Emulated;
       readonly statistics?: CorpusStatistics;
+      readonly wantedParts?: WantedParts;
       readonly alwaysRanks?: boolean | undefined;
       /** Release 0.7.0 sends none. It ignores ADDSCORES, except in Redis' dialect. */
       readonly addsScores?: boolean;

@@ -17,6 +17,7 @@ import { answerShare, packAnswer } from './fan-out.js';
 import type { CatalogGossip } from './gossip.js';
 import type { KeptMatches } from './kept-matches.js';
 import { absent, type IndexMessage } from './messages.js';
+import type { WantedParts } from './shard-statistics.js';
 import { slotOf } from './shares.js';
 import {
   type AcceptedItems,
@@ -83,8 +84,9 @@ function splitOf(
   dialect: Dialect,
   scope: QueryScope,
   words: readonly string[],
-  accepted: AcceptedItems,
+  message: AcceptedItems & { readonly wantedParts?: WantedParts },
 ): SplitQuery<unknown, unknown> {
+  const { wantedParts } = message;
   switch (kind) {
     case 'SEARCH':
       return splitSearch(dialect.parseSearch(scope, words));
@@ -92,14 +94,14 @@ function splitOf(
       return splitAggregate(
         dialect.parseAggregate(scope, words),
         scope.index.keyspace.heap,
-        accepted,
+        message,
       );
     case 'SEARCH_STATISTICS':
-      return splitStatistics(kind, dialect.parseSearch(scope, words).query);
+      return splitStatistics(kind, dialect.parseSearch(scope, words).query, wantedParts);
     case 'AGGREGATE_STATISTICS':
-      return splitStatistics(kind, dialect.parseAggregate(scope, words).query);
+      return splitStatistics(kind, dialect.parseAggregate(scope, words).query, wantedParts);
     case 'HYBRID_STATISTICS':
-      return splitStatistics(kind, dialect.parseHybrid(scope, words).search.query);
+      return splitStatistics(kind, dialect.parseHybrid(scope, words).search.query, wantedParts);
     case 'HYBRID_SEARCH':
     case 'HYBRID_VSIM':
       return splitHybrid(kind, dialect.parseHybrid(scope, words));

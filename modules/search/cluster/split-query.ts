@@ -10,7 +10,6 @@ import { loadRows } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
 import type { RowValue } from '../aggregate/values.js';
 import { bestRows, type HybridPlan, type RankedRow } from '../hybrid/fusion.js';
-import { QueryEvaluator } from '../query/evaluation.js';
 import { positiveTerms } from '../query/filter.js';
 import type { QueryScope } from '../query/matches.js';
 import type { Query } from '../query/query.js';
@@ -23,11 +22,12 @@ import {
   type SearchPlan,
   type SearchResult,
 } from '../query/search.js';
-import { type CorpusStatistics, corpusStatistics, sumOfStatistics } from '../query/statistics.js';
+import { type CorpusStatistics, sumOfStatistics } from '../query/statistics.js';
 import { tagValues } from '../query/tag-values.js';
 import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
 import { RowSelection } from './row-selection.js';
+import { type ShardStatistics, shardStatistics, type WantedParts } from './shard-statistics.js';
 
 export interface ShardResult<Item> {
   /** The number of matches. */
@@ -53,6 +53,7 @@ export interface SplitQuery<Item, Result> extends Packing<Item> {
   readonly query: Pick<Query, 'timeoutMs' | 'allowsSomeShards'>;
   /** Whether its rows have the column of ADDSCORES. */
   readonly hasScores?: boolean;
+  readonly wantedParts?: WantedParts;
 
   run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
   merge(parts: readonly ShardResult<Item>[]): CpuSteps<Result>;
@@ -141,7 +142,7 @@ function splitHits<Plan extends HitSelection, Hit extends Ranked>(
   const { count, first, query, sortBy } = plan;
   const { knn } = query;
   const end = count === 0 ? 0 : first + count;
-  const isReordered = sortBy !== null || query.scorer?.hasValkeyOrder;
+  const isReordered = sortBy !== null || query.scorer?.ordersNeighbors;
   const sent = knn !== null && isReordered && count > 0 ? knn.k : end;
   return {
     kind,
@@ -266,13 +267,17 @@ export function* gatherRows(
   }
 }
 
-/** A ranked query takes two rounds. */
+/** A ranked query takes two rounds, or three: see `shard-statistics.ts`. */
 export function* gatherStatistics(
   gather: Gather,
   kind: SplitKind,
   query: Query,
 ): Steps<CorpusStatistics | undefined> {
-  return query.scorer === null ? undefined : yield* gather(splitStatistics(kind, query));
+  if (query.scorer === null) return undefined;
+  const first = yield* gather(splitStatistics(kind, query, 'needed'));
+  if (!first.isPartial) return first;
+  const names = (first.partFrequencies ?? []).map(([name]) => name);
+  return yield* gather(splitStatistics(kind, query, names));
 }
 
 function areGroups(items: readonly AggregateItem[]): items is readonly PartialGroup[] {
@@ -288,21 +293,22 @@ const AS_THEY_ARE = {
 export function splitStatistics(
   kind: SplitKind,
   query: Query,
-): SplitQuery<CorpusStatistics, CorpusStatistics> {
+  wantedParts: WantedParts,
+): SplitQuery<ShardStatistics, ShardStatistics> {
   return {
     ...AS_THEY_ARE,
     kind,
     query,
-    *run({ accepts, index, settings }) {
-      const evaluator = new QueryEvaluator(index, settings['max-term-expansions']);
-      return {
-        total: 1,
-        items: [yield* index.whileOpen(corpusStatistics(evaluator, query, accepts, true))],
-      };
+    wantedParts,
+    *run(scope) {
+      const steps = shardStatistics(scope, query, wantedParts);
+      return { total: 1, items: [yield* scope.index.whileOpen(steps)] };
     },
     *merge(parts) {
       yield;
-      return sumOfStatistics(joined(parts), positiveTerms(query.filter).length);
+      const all = joined(parts);
+      const isPartial = all.some((one) => one.isPartial);
+      return { ...sumOfStatistics(all, positiveTerms(query.filter).length), isPartial };
     },
   };
 }
@@ -339,17 +345,20 @@ function byDistance(a: Ranked | AggregateRow, b: Ranked | AggregateRow): number 
   return order || Number(a.key > b.key) - Number(a.key < b.key);
 }
 
+/** Equal items stay in their order. */
 function* firstOf<Item>(
   items: readonly Item[],
   count: number,
   order: (a: Item, b: Item) => number,
 ): CpuSteps<Item[]> {
-  const [top, budget] = [new TopK(count, order), new WorkBudget()];
-  for (const item of items) {
-    top.offer(item);
+  const itemAt = (i: number) => items[i] as Item;
+  const top = new TopK<number>(count, (a, b) => order(itemAt(a), itemAt(b)) || a - b);
+  const budget = new WorkBudget();
+  for (let i = 0; i < items.length; i++) {
+    top.offer(i);
     if (budget.shouldYield(Cost.lookup)) yield;
   }
-  return yield* top.sorted(budget);
+  return (yield* top.sorted(budget)).map(itemAt);
 }
 
 /** A message holds items until it is about this long. */

@@ -18,6 +18,7 @@ import {
   hasPositions,
   operandsOf,
   type QueryNode,
+  type ScoredNode,
   type TagNode,
   type TermNode,
 } from './filter.js';
@@ -30,6 +31,7 @@ const BYTES_PER_LOOKUP = 80;
 const MAX_KEPT_SETS = 16;
 /** For testing one word of a document, in the units of `WorkBudget`. */
 const COST_PER_WORD = 8;
+const COST_PER_SCORED_DOCUMENT = 4 * Cost.document;
 
 /** A term whose postings belong to a filter. */
 export interface Lookup {
@@ -48,6 +50,7 @@ export class QueryEvaluator {
   private readonly costs = new Map<QueryNode, number>();
   /** The sets that `count` has made, each until it is first needed. */
   private readonly keptSets = new Map<QueryNode, DocumentSet>();
+  private readonly widened = new Map<TermNode, TermNode>();
 
   constructor(index: SearchIndex, maxExpansions: number) {
     this.index = index;
@@ -71,6 +74,36 @@ export class QueryEvaluator {
   /** The words that a term stands for. It must be part of a filter that has been run. */
   lookupsOf(filter: TermNode | TagNode): readonly Lookup[] {
     return this.lookups.get(filter) ?? [];
+  }
+
+  /** The same term in all fields that can be searched. It is the same object each time. */
+  inAllFields(term: TermNode): TermNode {
+    if (term.fields === null) return term;
+    const known = this.widened.get(term);
+    if (known !== undefined) return known;
+    const { textIndex } = this.index;
+    const searched = searchedFields(textIndex, term);
+    const hasStems = textIndex.fields.some(({ isStemmed }, i) => isStemmed && searched[i]);
+    const isExact = !hasStems && (term.form === 'stemmed' || term.form === 'root');
+    const fields = textIndex.fields.flatMap(({ alias, flags }, i) =>
+      searched[i] || !flags?.includes('NOINDEX') ? alias : [],
+    );
+    const isSame = fields.length === searched.filter(Boolean).length;
+    const widened = isSame ? term : { ...term, fields, form: isExact ? 'exact' : term.form };
+    this.widened.set(term, widened);
+    return widened;
+  }
+
+  /** Whether it costs less to score so many documents by their own words or tags than by the postings of a planned node. */
+  prefersDocuments(count: number, node: ScoredNode): boolean {
+    const { documents, textIndex } = this.index;
+    const { terms } =
+      node.kind === 'word' ? textIndex : this.index.field<TagFieldIndex>(node.field);
+    const patterns = node.kind === 'word' ? 1 : node.patterns.length;
+    const meanLength = terms.occurrences / documents.size;
+    const costOfDocument = COST_PER_SCORED_DOCUMENT + meanLength * (Cost.lookup + patterns);
+    const costOfLookups = this.lookupsOf(node).length * (Cost.document + patterns);
+    return count * costOfDocument < this.costOf(node) + costOfLookups + (patterns * count) / 2;
   }
 
   /** Expands all words first, so that a query over the limit is refused whatever the order of its operands. */

@@ -101,11 +101,20 @@ export function positiveTerms(filter: QueryNode): TermNode[] {
   return positiveNodes(filter).filter((node) => node.kind === 'word');
 }
 
-/** The conditions that valkey-search scores. */
+/** The conditions that can have a score. */
 export type ScoredNode = TermNode | TagNode;
 
 export function isScored(node: QueryNode): node is ScoredNode {
   return node.kind === 'word' || node.kind === 'tags';
+}
+
+const EXPANDED_FORMS: readonly string[] = ['prefix', 'suffix', 'infix', 'pattern', 'fuzzy'];
+
+/** Whether a node can stand for any number of words or tags. */
+export function isExpansion(node: ScoredNode): boolean {
+  return node.kind === 'word'
+    ? EXPANDED_FORMS.includes(node.form)
+    : node.patterns.some(({ form }) => form !== 'exact');
 }
 
 export function operandsOf(filter: QueryNode): readonly QueryNode[] {

@@ -88,7 +88,8 @@ export class FrequencyReader {
     return Infinity;
   }
 
-  private plus(sum: number, field: number, occurrences: number): number {
+  /** Adds the occurrences of a word in one field. Fields must come in order. */
+  plus(sum: number, field: number, occurrences: number): number {
     const weight = this.weights[field] as number;
     if (this.isExact) return sum + weight * occurrences;
     this.budget.spend(occurrences);

@@ -18,7 +18,7 @@ import { positiveTerms, type QueryNode } from './filter.js';
 import type { DocumentMatcher } from './matcher.js';
 import type { Query } from './query.js';
 import { Ranking } from './ranking.js';
-import { type CorpusStatistics, corpusStatistics } from './statistics.js';
+import { type CorpusStatistics, corpusStatistics, ownDocuments } from './statistics.js';
 import type { Knn } from './vectors.js';
 
 /** Listing a key and finding its document costs about as much as this many tests of a known slot. */
@@ -93,12 +93,12 @@ function* watched<Result>(
 }
 
 export class Matches implements DocumentWatcher {
+  readonly evaluator: QueryEvaluator;
   readonly budget: WorkBudget;
   /** A visitor may raise this. `visit` is then free to skip the matches that score less. */
   minScore = -Infinity;
   /** Undefined until a document changes. */
   private changes: Changes | undefined;
-  private readonly evaluator: QueryEvaluator;
   private readonly scope: QueryScope;
   private readonly filter: QueryNode;
   private readonly knn: Knn | null;
@@ -144,14 +144,16 @@ export class Matches implements DocumentWatcher {
     const { evaluator, filter, knn, scope } = this;
     const { scorer } = this.query;
     this.whole = scope.fetch && (yield* scope.fetch.allMatches(this.query));
-    const statistics =
-      scorer &&
-      (scope.statistics ?? (yield* corpusStatistics(evaluator, this.query, scope.accepts, false)));
+    const isCounted = scorer !== null && scope.statistics === undefined;
+    const own = isCounted ? yield* ownDocuments(evaluator, scope.accepts) : undefined;
+    const statistics = isCounted
+      ? yield* corpusStatistics(evaluator, this.query, own)
+      : scope.statistics;
     this.found = knn === null ? yield* this.filtered() : yield* this.nearest(knn);
     this.ranking = this.whole?.ranking ?? null;
-    if (scorer === null || statistics === null || this.ranking !== null) return;
+    if (scorer === null || statistics === undefined || this.ranking !== null) return;
     const ranked = isKept || Array.isArray(this.found) ? this.asSet() : this.found;
-    this.ranking = new Ranking(evaluator, filter, ranked, scorer, statistics);
+    this.ranking = new Ranking(evaluator, filter, ranked, scorer, { statistics, own });
     yield* this.ranking.scoreMatches();
   }
 

@@ -3,9 +3,9 @@
  *
  * A document's score is the sum over the terms by which it matches, times its own score. Ranges and negations add nothing.
  *
- * For Redis' scorers, a term counts as one, whatever words it stands for: its frequency in a document is that of all of
- * them, each weighted by its field, and its document frequency is the number of documents that it matches. Tags add
- * nothing. valkey-search's scorer leaves terms and tags to `WordScores`.
+ * The nodes for which a scorer has `scoresParts` are left to `WordScores`. Any other term counts as one, whatever words it
+ * stands for: its frequency in a document is that of all of them, each weighted by its field, and its document frequency
+ * is the number of documents that it matches.
  *
  * All matches are scored together, one term at a time, from the postings and from columns of the index.
  */
@@ -13,11 +13,18 @@ import { fewNumbers } from '../../../protocol/bytes/byte-views.js';
 import type { DocumentList, DocumentSet } from '../store/document-set.js';
 import { Cost, type CpuSteps, finish } from '../store/work-budget.js';
 import type { QueryEvaluator } from './evaluation.js';
-import { isScored, operandsOf, positiveTerms, type QueryNode, type TermNode } from './filter.js';
+import {
+  isExpansion,
+  isScored,
+  operandsOf,
+  positiveTerms,
+  type QueryNode,
+  type TermNode,
+} from './filter.js';
 import { FrequencyReader } from './frequencies.js';
 import { FIELD_STRIDE } from './proximity.js';
-import type { Scorer } from './scorers.js';
-import { type CorpusStatistics, termStatistics } from './statistics.js';
+import type { Scorer, TermScorer } from './scorers.js';
+import { type Corpus, type CorpusStatistics, termStatistics } from './statistics.js';
 import { WordScores } from './word-scores.js';
 
 /** Limits the duration of a step, and the memory for each level of a nested query. */
@@ -63,8 +70,9 @@ export class Ranking {
     filter: QueryNode,
     matches: DocumentSet,
     scorer: Scorer,
-    statistics: CorpusStatistics,
+    corpus: Corpus,
   ) {
+    const { statistics } = corpus;
     this.evaluator = evaluator;
     this.filter = filter;
     this.scorer = scorer;
@@ -78,9 +86,7 @@ export class Ranking {
       evaluator.index.textIndex.weights,
       evaluator.budget,
     );
-    this.words = scorer.scoresWords
-      ? new WordScores(evaluator, this.list, scorer, statistics)
-      : null;
+    this.words = scorer.scoresParts ? new WordScores(evaluator, this.list, scorer, corpus) : null;
     this.matches = matches;
     this.scores = zeros(matches.size);
   }
@@ -140,24 +146,47 @@ export class Ranking {
   /** Writes a node's share of each document's score to `shares`, which must be all zeros. */
   private *score(node: QueryNode, batch: Batch, shares: Float64Array): CpuSteps {
     if (this.evaluator.budget.shouldYield(shares.length)) yield;
-    const { words } = this;
-    // Without any text there is no mean length, and valkey-search scores all documents 0.
-    if (node.kind === 'not' || (words !== null && this.statistics.words === 0)) return;
-    if (this.filter.kind === 'all' && this.scorer.scoresAll)
-      return this.applyScorer(this.statistics.documents, batch, shares.fill(1));
-    const first = batch.documents[0] as number;
-    if (node.kind === 'all') words?.scoreAll(batch.documents, shares);
-    else if (words !== null && isScored(node)) {
-      if (batch.isRewritten) shares[0] = words.rescore(node, first);
+    const { scorer, statistics, words } = this;
+    // Without any text there is no mean length, so BM25STD scores all documents 0.
+    if (node.kind === 'not' || (words !== null && statistics.words === 0)) return;
+    if (node.kind === 'all') {
+      if (scorer.forAll === undefined || !(node === this.filter || scorer.scoresInnerAll)) return;
+      const scoreOf = scorer.forAll(termStatistics(statistics, statistics.documents));
+      this.applyScorer(scoreOf, batch, shares.fill(1));
+    } else if (words !== null && isScored(node) && scorer.scoresParts?.(node)) {
+      if (batch.isRewritten) shares[0] = words.rescore(node, batch.documents[0] as number);
       else yield* words.score(node, batch.documents, shares);
-    } else if (node.kind === 'word') {
-      if (batch.isRewritten) shares[0] = this.frequencyIn(first, node);
-      else yield* this.frequencies.read(this.evaluator.lookupsOf(node), first, shares);
-      this.applyScorer(this.documentFrequencies.get(node) ?? 0, batch, shares);
-    } else yield* this.scoreOperands(node, batch, shares);
+    } else if (node.kind === 'word') yield* this.scoreTerm(node, batch, shares);
+    else yield* this.scoreOperands(node, batch, shares);
     const { weight = 1 } = node;
     for (let i = 0; weight !== 1 && i < shares.length; i++)
       shares[i] = weight * (shares[i] as number);
+  }
+
+  private *scoreTerm(term: TermNode, batch: Batch, shares: Float64Array): CpuSteps {
+    const { evaluator, scorer } = this;
+    const { documents } = batch;
+    const counted = scorer.countsAllFields ? evaluator.inAllFields(term) : term;
+    if (!batch.isRewritten) yield* evaluator.plan(counted);
+    const isByDocuments =
+      batch.isRewritten ||
+      (isExpansion(term) && evaluator.prefersDocuments(this.scores.length, term));
+    if (isByDocuments) {
+      for (let i = 0; i < shares.length; i++) {
+        shares[i] = this.frequencyIn(documents[i] as number, counted);
+        if (evaluator.budget.shouldYield(evaluator.matcher.work)) yield;
+      }
+    } else
+      yield* this.frequencies.read(evaluator.lookupsOf(counted), documents[0] as number, shares);
+    const statistics = termStatistics(this.statistics, this.documentFrequencies.get(term) ?? 0);
+    this.applyScorer(scorer.forTerm(statistics), batch, shares);
+  }
+
+  /** Whether a node scores 0 for a document that it does not match. */
+  private scoresOnlyMatches(node: QueryNode): boolean {
+    const { scorer } = this;
+    if (node.kind !== 'word' || node.fields === null) return isScored(node);
+    return !scorer.countsAllFields || scorer.scoresParts?.(node) === true;
   }
 
   private *scoreOperands(node: QueryNode, batch: Batch, totals: Float64Array): CpuSteps {
@@ -166,8 +195,7 @@ export class Ranking {
     for (const operand of operandsOf(node)) {
       shares = shares?.fill(0) ?? zeros(totals.length);
       yield* this.score(operand, batch, shares);
-      // A term that a document does not have scores 0 anyway.
-      if (isUnion && !isScored(operand) && shares.some((share) => share !== 0))
+      if (isUnion && !this.scoresOnlyMatches(operand) && shares.some((share) => share !== 0))
         yield* this.clearUnmatched(operand, batch, shares);
       combine(totals, shares, isUnion && this.scorer.takesBestAlternative === true);
     }
@@ -192,6 +220,7 @@ export class Ranking {
   private frequencyIn(document: number, term: TermNode): number {
     const { index, matcher } = this.evaluator;
     let frequency = 0;
+    matcher.work = Cost.lookup;
     matcher.visitPositions(term, document, (position) => {
       frequency += index.textIndex.weights[Math.floor(position / FIELD_STRIDE)] as number;
       return true;
@@ -200,9 +229,8 @@ export class Ranking {
   }
 
   /** Replaces the frequencies of a term with its scores. */
-  private applyScorer(documentsWithTerm: number, batch: Batch, values: Float64Array): void {
+  private applyScorer(scoreOf: TermScorer, batch: Batch, values: Float64Array): void {
     const { textIndex } = this.evaluator.index;
-    const scoreOf = this.scorer.forTerm(termStatistics(this.statistics, documentsWithTerm));
     for (let i = 0; i < values.length; i++) {
       const frequency = values[i] as number;
       if (frequency === 0) continue;

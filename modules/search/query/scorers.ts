@@ -1,4 +1,5 @@
 /** The functions of SCORER. */
+import { isExpansion, type ScoredNode } from './filter.js';
 
 /** What a scorer knows of a term. */
 export interface TermStatistics {
@@ -9,18 +10,24 @@ export interface TermStatistics {
 }
 
 /** Scores a term in one document, given the document's length in words and the frequency of its most frequent word. */
-type TermScorer = (frequency: number, length: number, maxFrequency: number) => number;
+export type TermScorer = (frequency: number, length: number, maxFrequency: number) => number;
 
 export interface Scorer {
   forTerm(term: TermStatistics): TermScorer;
   /** Whether only the best of several alternatives counts. */
   readonly takesBestAlternative?: boolean;
-  /** Whether the query `*` counts as a term that each document has once. */
-  readonly scoresAll?: boolean;
-  /** Whether each word and tag is scored by itself, as in `word-scores.ts`, instead of each term as a whole. */
-  readonly scoresWords?: boolean;
-  /** Whether the score orders the neighbors of KNN, and keys with equal scores are in byte order. */
-  readonly hasValkeyOrder?: boolean;
+  /** Scores the query `*`, as a term that each document has once. Default: 0. */
+  readonly forAll?: ((term: TermStatistics) => TermScorer) | undefined;
+  /** Whether `*` also has that score as a part of a query. */
+  readonly scoresInnerAll?: boolean;
+  /** Whether a node's words or tags are scored one by one, in `word-scores.ts`. If not, a term counts as a whole, and tags add nothing. */
+  scoresParts?(node: ScoredNode): boolean;
+  /** Whether a word that is found in the fields of its term counts in the other fields too. */
+  readonly countsAllFields?: boolean;
+  /** Whether the score orders the neighbors of KNN, before their distance does. */
+  readonly ordersNeighbors?: boolean;
+  /** Equal scores are in the byte order of their keys, or in that of unranked matches. Default: the shorter key is first. */
+  readonly ties?: 'bytes' | 'unranked';
   /** Makes the score of the sum and of the document's own score. Default: their product. */
   finish?(sum: number, documentScore: number): number;
 }
@@ -36,17 +43,13 @@ function smoothIdfOf({ documentFrequency, documents }: TermStatistics): number {
 }
 
 /** Okapi BM25. */
-function bm25(term: TermStatistics): TermScorer {
-  const [idf, { meanLength }] = [smoothIdfOf(term), term];
+function bm25(idf: number, meanLength: number): TermScorer {
   return (frequency, length) =>
     (idf * frequency * (K1 + 1)) / (frequency + K1 * (1 - B + (B * length) / meanLength));
 }
 
 /** The same in 32-bit floats, whose rounding shows in the 12 digits of a reply. */
-export function floatBm25(
-  idf: number,
-  meanLength: number,
-): (frequency: number, length: number) => number {
+function floatBm25(idf: number, meanLength: number): TermScorer {
   const { fround } = Math;
   const [k1, mean] = [fround(K1), fround(meanLength)];
   return (frequency, length) => {
@@ -80,22 +83,30 @@ function legacyBm25(term: TermStatistics): TermScorer {
 /** BM25STD as valkey-search defines it. A product of 0 and an overflow counts as 0. */
 export const VALKEY_SCORER: Scorer = {
   forTerm: (term) => floatBm25(smoothIdfOf(term), term.meanLength),
-  scoresWords: true,
-  hasValkeyOrder: true,
+  forAll: (term) => floatBm25(1, term.meanLength),
+  scoresInnerAll: true,
+  scoresParts: () => true,
+  ordersNeighbors: true,
+  ties: 'bytes',
   finish: (sum, documentScore) => Math.fround(Math.fround(sum) * Math.fround(documentScore)) || 0,
 };
 
-export const REDIS_SCORER: Scorer = { forTerm: bm25 };
+export const REDIS_SCORER: Scorer = {
+  forTerm: (term) => bm25(smoothIdfOf(term), term.meanLength),
+  forAll: (term) => bm25(1, term.meanLength),
+  scoresParts: (node) => node.kind === 'tags' || isExpansion(node),
+  countsAllFields: true,
+};
 
 export const REDIS_SCORERS: ReadonlyMap<string, Scorer> = new Map<string, Scorer>([
   ['BM25STD', REDIS_SCORER],
   ['BM25', { forTerm: legacyBm25 }],
   [
     'BM25STD.TANH',
-    { forTerm: bm25, finish: (sum, score) => Math.tanh((sum * score) / TANH_FACTOR) },
+    { ...REDIS_SCORER, finish: (sum, score) => Math.tanh((sum * score) / TANH_FACTOR) },
   ],
-  ['TFIDF', { forTerm: tfIdf, scoresAll: true }],
-  ['TFIDF.DOCNORM', { forTerm: tfIdfByLength, scoresAll: true }],
+  ['TFIDF', { forTerm: tfIdf, forAll: tfIdf }],
+  ['TFIDF.DOCNORM', { forTerm: tfIdfByLength, forAll: tfIdfByLength }],
   [
     'DISMAX',
     { forTerm: () => (frequency) => frequency, takesBestAlternative: true, finish: (sum) => sum },

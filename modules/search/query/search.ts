@@ -15,6 +15,10 @@ import { numberReader, textReader } from './field-values.js';
 import { listReply } from './list-reply.js';
 import { type Matches, type QueryScope, withMatches } from './matches.js';
 import { type CursorOptions, type Query, QueryOptions } from './query.js';
+import type { Scorer } from './scorers.js';
+
+/** Adding this share of a positive number gives the next greater one. */
+const NEXT_DOUBLE = (Number.EPSILON / 2) * (1 + Number.EPSILON);
 
 interface Returned {
   /** An alias, an identifier, or the name of a distance. */
@@ -150,23 +154,24 @@ function compareRanks(
   if (a.sortValue === b.sortValue) {
     const byDistance = query.knn === null ? 0 : (a.distance ?? 0) - (b.distance ?? 0);
     const byScore = (b.score ?? 0) - (a.score ?? 0);
-    return query.scorer?.hasValkeyOrder ? byScore || byDistance : byDistance || byScore;
+    return query.scorer?.ordersNeighbors ? byScore || byDistance : byDistance || byScore;
   }
   if (a.sortValue === undefined || b.sortValue === undefined)
     return a.sortValue === undefined ? 1 : -1;
   return compareValues(a.sortValue, b.sortValue) * (isDescending ? -1 : 1);
 }
 
-function hasBytewiseTies({ query, sortBy }: HitSelection): boolean {
-  return query.scorer?.hasValkeyOrder === true && sortBy === null;
+function tiesOf({ query, sortBy }: HitSelection): Scorer['ties'] {
+  return sortBy === null ? query.scorer?.ties : undefined;
 }
 
-/** Hits of equal rank are ordered by key. `k9` precedes `k10`, unless valkey-search's scorer has ranked them. */
+/** Hits of equal rank are ordered by key, with `k9` before `k10`, unless the scorer has other `ties`. */
 export function hitOrder(plan: HitSelection): (a: Ranked, b: Ranked) => number {
-  const isBytewise = hasBytewiseTies(plan);
+  const ties = tiesOf(plan);
+  if (ties === 'unranked') return (a, b) => compareRanks(plan, a, b);
   return (a, b) =>
     compareRanks(plan, a, b) ||
-    (isBytewise ? 0 : a.key.length - b.key.length) ||
+    (ties === 'bytes' ? 0 : a.key.length - b.key.length) ||
     compareValues(a.key, b.key);
 }
 
@@ -228,22 +233,26 @@ function* page(index: SearchIndex, plan: HitSelection, matches: Matches): CpuSte
     return candidates;
   }
   const sortValueOf = sortValueReader(index, plan, matches);
-  const isBytewise = hasBytewiseTies(plan);
-  const top = new TopK<Candidate>(first + count, hitOrder(plan));
+  const [ties, order] = [tiesOf(plan), hitOrder(plan)];
+  const top = new TopK<Candidate>(first + count, (a, b) => order(a, b) || a.document - b.document);
   yield* matches.visit((document, distance) => {
     const sortValue = sortValueOf(document, distance);
     const score = matches.scoreOf(document);
     const { last } = top;
     // Most matches are ruled out before their keys are needed.
     if (last !== undefined) {
-      let order = compareRanks(plan, { distance, sortValue, score }, last);
-      if (order === 0 && !isBytewise) order = documents.keyLength(document) - last.key.length;
-      if (order === 0) order = documents.compareKey(document, last.key);
-      if (order > 0) return true;
+      let place = compareRanks(plan, { distance, sortValue, score }, last);
+      if (place === 0 && ties === 'unranked') return true;
+      if (place === 0 && ties !== 'bytes') place = documents.keyLength(document) - last.key.length;
+      if (place === 0) place = documents.compareKey(document, last.key);
+      if (place > 0) return true;
     }
     budget.spend(Cost.document);
     top.offer({ document, key: documents.keyOf(document), distance, sortValue, score });
-    if (sortBy === null && query.knn === null) matches.minScore = top.last?.score ?? -Infinity;
+    if (sortBy === null && query.knn === null) {
+      const least = top.last?.score ?? -Infinity;
+      matches.minScore = ties === 'unranked' && least > 0 ? least + least * NEXT_DOUBLE : least;
+    }
     return true;
   });
   return (yield* top.sorted(budget)).slice(first);

@@ -2,10 +2,10 @@
 import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { DocumentSet } from '../store/document-set.js';
 import { Cost, type CpuSteps } from '../store/work-budget.js';
-import { QueryEvaluator } from './evaluation.js';
-import { isScored, positiveNodes, type ScoredNode } from './filter.js';
+import type { Lookup, QueryEvaluator } from './evaluation.js';
+import { isExpansion, isScored, positiveNodes } from './filter.js';
 import type { Query } from './query.js';
-import { partsOf, type ScoredPart } from './scored-parts.js';
+import { partsOf } from './scored-parts.js';
 import type { TermStatistics } from './scorers.js';
 
 /** Plain data. Those of shards are summed, so that a document has the same score in a cluster as on one server. */
@@ -13,10 +13,17 @@ export interface CorpusStatistics {
   readonly documents: number;
   /** In all text fields of all documents. */
   readonly words: number;
-  /** In the order of `positiveTerms`: the documents that each matches. */
+  /** In the order of `positiveTerms`: the documents that each matches, or 0 if its parts are scored. */
   readonly documentFrequencies: readonly number[];
-  /** Instead of those, for a scorer with `scoresWords`: the documents that have each `ScoredPart`. */
+  /** The documents that have each `ScoredPart`. One that is missing is counted when a match has it. */
   readonly partFrequencies?: readonly (readonly [name: string, documents: number])[];
+}
+
+/** What the scores of a query are relative to. */
+export interface Corpus {
+  readonly statistics: CorpusStatistics;
+  /** The documents among which a part is counted if the statistics do not have it. Default: all. */
+  readonly own: DocumentSet | undefined;
 }
 
 export function termStatistics(
@@ -48,61 +55,65 @@ export function sumOfStatistics(
   };
 }
 
-/**
- * Counts the documents that this server answers for.
- *
- * @param isShard - Whether the result is added to those of other shards.
- */
+/** The documents that this server answers for; undefined if those are all. */
+export function* ownDocuments(
+  { budget, index }: QueryEvaluator,
+  accepts: ((key: Uint8Array) => boolean) | undefined,
+): CpuSteps<DocumentSet | undefined> {
+  if (accepts === undefined) return undefined;
+  const own = yield* index.documents.all(budget);
+  for (let at = own.next(0); at >= 0; at = own.next(at + 1)) {
+    if (!index.documents.has(at) || !accepts(index.documents.keyBytes(at))) own.delete(at);
+    if (budget.shouldYield(Cost.document)) yield;
+  }
+  return own;
+}
+
+/** Leaves out the parts of expansions, of which the matches may need only a few. @param own - From `ownDocuments`. */
 export function* corpusStatistics(
   evaluator: QueryEvaluator,
   { filter, scorer }: Query,
-  accepts: ((key: Uint8Array) => boolean) | undefined,
-  isShard: boolean,
+  own: DocumentSet | undefined,
 ): CpuSteps<CorpusStatistics> {
   const { budget, index } = evaluator;
-  let words = accepts ? 0 : index.textIndex.terms.occurrences;
-  const own = accepts && (yield* index.documents.all(budget));
+  let words = own ? 0 : index.textIndex.terms.occurrences;
   for (let at = own?.next(0) ?? -1; own && at >= 0; at = own.next(at + 1)) {
-    if (index.documents.has(at) && accepts(index.documents.keyBytes(at)))
-      words += index.textIndex.lengthOf(at);
-    else own.delete(at);
-    if (budget.shouldYield(Cost.document)) yield;
+    words += index.textIndex.lengthOf(at);
+    if (budget.shouldYield(Cost.comparison)) yield;
   }
   const documentFrequencies: number[] = [];
   const parts = new TextMap<string, number>();
   const hasText = index.textIndex.fields.length > 0;
-  for (const node of hasText ? positiveNodes(filter) : []) {
-    if (scorer?.scoresWords && isScored(node)) {
-      for (const part of yield* countedParts(evaluator, node, isShard))
-        if (!parts.has(part.name)) parts.set(part.name, yield* documentsWith(evaluator, part, own));
-    } else if (node.kind === 'word') documentFrequencies.push(yield* evaluator.count(node, own));
+  for (const node of hasText ? positiveNodes(filter).filter(isScored) : []) {
+    const hasParts = scorer?.scoresParts?.(node) === true;
+    if (hasParts && !isExpansion(node)) {
+      yield* evaluator.plan(node);
+      for (const { lookups, name } of partsOf(evaluator, node, evaluator.lookupsOf(node)))
+        if (!parts.has(name)) parts.set(name, yield* documentsWith(evaluator, lookups, own));
+    }
+    if (node.kind !== 'word') continue;
+    const counted = scorer?.countsAllFields ? evaluator.inAllFields(node) : node;
+    documentFrequencies.push(hasParts ? 0 : yield* evaluator.count(counted, own));
   }
   const documents = own?.size ?? index.documents.size;
   return { documents, words, documentFrequencies, partFrequencies: [...parts] };
 }
 
-/** A word counts in all fields, so a shard must also report those that only other shards have in the term's fields. */
-function* countedParts(
-  evaluator: QueryEvaluator,
-  node: ScoredNode,
-  isShard: boolean,
-): CpuSteps<ScoredPart[]> {
-  const isWidened = isShard && node.kind === 'word' && node.fields !== null;
-  const expanded = isWidened ? { ...node, fields: null } : node;
-  const expander = isWidened ? new QueryEvaluator(evaluator.index, Infinity) : evaluator;
-  yield* expander.plan(expanded);
-  return (yield* partsOf(evaluator, node, expander.lookupsOf(expanded))).flat();
-}
-
+/** The number of documents that have one of these words or tags, in any field. */
 function* documentsWith(
   { budget, index }: QueryEvaluator,
-  { lookups }: ScoredPart,
-  within: DocumentSet | undefined,
+  lookups: readonly Lookup[],
+  own: DocumentSet | undefined,
 ): CpuSteps<number> {
   if (budget.shouldYield(Cost.lookup)) yield;
   const [first] = lookups;
-  const hasPostingPerDocument = lookups.length === 1 && first?.fields.length === 1;
-  if (hasPostingPerDocument && within === undefined) return first.terms.frequency(first.name);
+  if (first !== undefined && lookups.length === 1)
+    return yield* first.terms.documentsWith(
+      first.name,
+      first.fields.map(() => true),
+      own,
+      budget,
+    );
   const set = index.documents.newSet();
   for (const { fields, name, terms } of lookups)
     yield* terms.collect(
@@ -111,7 +122,7 @@ function* documentsWith(
       set,
       budget,
     );
-  if (within !== undefined) set.intersect(within);
+  if (own !== undefined) set.intersect(own);
   budget.spend(set.cost);
   return set.size;
 }

@@ -2,15 +2,15 @@
 import { fewNumbers } from '../../../protocol/bytes/byte-views.js';
 import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { Ref } from '../../module.js';
-import type { TagFieldIndex } from '../index/fields.js';
 import type { DocumentList } from '../store/document-set.js';
 import { type CpuSteps, finish } from '../store/work-budget.js';
 import type { QueryEvaluator } from './evaluation.js';
-import type { ScoredNode } from './filter.js';
+import { ExpansionScores, namesIn } from './expansion-scores.js';
+import { isExpansion, type ScoredNode } from './filter.js';
 import { FrequencyReader } from './frequencies.js';
-import { type PartLists, partsOf, type ScoredPart } from './scored-parts.js';
-import { floatBm25, type Scorer } from './scorers.js';
-import { type CorpusStatistics, termStatistics } from './statistics.js';
+import { partsOf, type ScoredPart, termsOf } from './scored-parts.js';
+import type { Scorer } from './scorers.js';
+import { type Corpus, type CorpusStatistics, termStatistics } from './statistics.js';
 
 /** It serves one query, whose filter the evaluator has run. */
 export class WordScores {
@@ -19,79 +19,57 @@ export class WordScores {
   private readonly statistics: CorpusStatistics;
   private readonly documentFrequencies: ReadonlyMap<string, number>;
   private readonly readers: Readonly<Record<ScoredNode['kind'], FrequencyReader>>;
-  private readonly parts = new Map<ScoredNode, PartLists>();
+  private readonly parts = new Map<ScoredNode, ScoredPart[]>();
+  private readonly expansions: ExpansionScores;
 
-  constructor(
-    evaluator: QueryEvaluator,
-    matches: DocumentList,
-    scorer: Scorer,
-    statistics: CorpusStatistics,
-  ) {
+  constructor(evaluator: QueryEvaluator, matches: DocumentList, scorer: Scorer, corpus: Corpus) {
     const { budget, index } = evaluator;
     this.evaluator = evaluator;
     this.scorer = scorer;
-    this.statistics = statistics;
-    this.documentFrequencies = new TextMap(statistics.partFrequencies ?? []);
+    const documentFrequencies = new TextMap(corpus.statistics.partFrequencies ?? []);
+    this.statistics = corpus.statistics;
+    this.documentFrequencies = documentFrequencies;
     this.readers = {
       word: new FrequencyReader(matches, index.textIndex.weights, budget),
       tags: new FrequencyReader(matches, [1], budget),
     };
+    const reader = this.readers.word;
+    const parts = { evaluator, matches, scorer, corpus, documentFrequencies, reader };
+    this.expansions = new ExpansionScores(parts);
   }
 
-  /** `*` is a word that each document has once, with an IDF of 1. */
-  scoreAll(documents: Int32Array, shares: Float64Array): void {
-    const { textIndex } = this.evaluator.index;
-    const scoreOf = floatBm25(1, termStatistics(this.statistics, 1).meanLength);
-    for (let i = 0; i < shares.length; i++)
-      shares[i] = scoreOf(1, textIndex.lengthOf(documents[i] as number));
-  }
-
-  /** Adds a node's scores to `shares`. @param documents - Consecutive matches. */
+  /** Writes a node's scores to `shares`, which must be all zeros. @param documents - Consecutive matches. */
   *score(node: ScoredNode, documents: Int32Array, shares: Float64Array): CpuSteps {
+    if (isExpansion(node)) return yield* this.expansions.score(node, documents, shares);
     const { evaluator } = this;
-    const lists =
-      this.parts.get(node) ?? (yield* partsOf(evaluator, node, evaluator.lookupsOf(node)));
-    this.parts.set(node, lists);
+    const parts = this.parts.get(node) ?? partsOf(evaluator, node, evaluator.lookupsOf(node));
+    this.parts.set(node, parts);
     // Only the places that a part has written are read and cleared, because there can be many rare parts.
     const frequencies = fewNumbers(Float64Array, shares.length).fill(0);
-    const best = fewNumbers(Float64Array, shares.length).fill(0);
-    for (const parts of lists) {
-      const scored: number[] = [];
-      for (const part of parts) {
-        const found: number[] = [];
-        yield* this.readers[node.kind].read(
-          part.lookups,
-          documents[0] as number,
-          frequencies,
-          found,
-        );
-        const scoreOf = this.scorerOf(node, part);
-        for (const i of found) {
-          if (best[i] === 0) scored.push(i);
-          best[i] = Math.max(
-            best[i] as number,
-            scoreOf(frequencies[i] as number, documents[i] as number),
-          );
-          frequencies[i] = 0;
-        }
-        if (evaluator.budget.shouldYield(1 + found.length)) yield;
+    for (const part of parts) {
+      const found: number[] = [];
+      yield* this.readers[node.kind].read(part.lookups, documents[0] as number, frequencies, found);
+      const scoreOf = this.scorerOf(node, part);
+      for (const i of found) {
+        shares[i] =
+          (shares[i] as number) + scoreOf(frequencies[i] as number, documents[i] as number);
+        frequencies[i] = 0;
       }
-      for (const i of scored) {
-        shares[i] = (shares[i] as number) + (best[i] as number);
-        best[i] = 0;
-      }
+      if (evaluator.budget.shouldYield(1 + found.length)) yield;
     }
   }
 
   /** For a document that was written during the query. It may have words that the node was not expanded to. */
   rescore(node: ScoredNode, document: number): number {
-    const { index, matcher } = this.evaluator;
-    const { terms } =
-      node.kind === 'word' ? index.textIndex : index.field<TagFieldIndex>(node.field);
-    const own = new Set<Ref>(node.kind === 'tags' ? terms.termsOf(document, 0) : []);
-    if (node.kind === 'word')
-      matcher.visitPositions(node, document, (_, word) => own.add(word).size > 0);
-    const found = Array.from(own, (term) => ({ name: terms.nameOf(term) }));
+    const { evaluator } = this;
+    if (isExpansion(node)) {
+      const shares = new Float64Array(1);
+      finish(this.expansions.scoreByDocuments(node, Int32Array.of(document), shares));
+      return shares[0] as number;
+    }
+    const terms = termsOf(evaluator, node);
+    const found = namesIn(evaluator, node, document);
+    const own = new Set(found.map(({ name }) => terms.find(name)));
     const scoreOf = (part: ScoredPart) => {
       let frequency = 0;
       for (const { fields, name } of part.lookups) {
@@ -101,9 +79,7 @@ export class WordScores {
       }
       return this.scorerOf(node, part)(frequency, document);
     };
-    return finish(partsOf(this.evaluator, node, found))
-      .map((parts) => parts.reduce((best, part) => Math.max(best, scoreOf(part)), 0))
-      .reduce((sum, score) => sum + score, 0);
+    return partsOf(evaluator, node, found).reduce((sum, part) => sum + scoreOf(part), 0);
   }
 
   private frequencyIn(document: number, word: Ref, fields: readonly boolean[]): number {

@@ -1,9 +1,15 @@
 /** The options that Redis adds to FT.SEARCH and FT.AGGREGATE alike. */
 import type { ValueForm } from '../index/document-readers.js';
 import { attributesIn, KNN_ARROW } from '../query/attributes.js';
-import type { QueryNode } from '../query/filter.js';
+import { positiveNodes, positiveTerms, type QueryNode } from '../query/filter.js';
 import type { FilterContext } from '../query/filter-parser.js';
-import { type CursorOptions, DEFAULT_CURSOR, QueryOptions, splitAt } from '../query/query.js';
+import {
+  type CursorOptions,
+  DEFAULT_CURSOR,
+  type Query,
+  QueryOptions,
+  splitAt,
+} from '../query/query.js';
 import { REDIS_SCORER, REDIS_SCORERS, type Scorer } from '../query/scorers.js';
 import { type ArgumentReader, failure, MAX_UINT32, upperAscii } from '../syntax/arguments.js';
 import { MAX_TIMEOUT_MS } from '../syntax/settings.js';
@@ -36,8 +42,28 @@ export class RedisQueryOptions extends QueryOptions {
     return scorer;
   }
 
-  override scorerFor(): Scorer {
-    return this.scorer;
+  override scorerFor(query: Query): Scorer {
+    const { scorer } = this;
+    const hasRelevance = this.hasRelevance(query);
+    if (query.knn !== null) {
+      if (hasRelevance) return { ...scorer, ordersNeighbors: true };
+      // Before a KNN clause, BM25STD gives `*` no score.
+      return scorer.scoresParts ? { ...scorer, forAll: undefined } : scorer;
+    }
+    // Redis orders ties by the age of the documents, to which unranked matches come closer than keys.
+    const hasWords = positiveTerms(query.filter).length > 0;
+    const keepsTies = hasRelevance && !hasWords && this.index.schema.scoreField === undefined;
+    return keepsTies ? { ...scorer, ties: 'unranked' } : scorer;
+  }
+
+  /** Whether the filter can give its matches different scores. */
+  hasRelevance({ filter, knn }: Query): boolean {
+    const { scorer } = this;
+    if (this.index.textIndex.fields.length === 0) return false;
+    if (filter.kind === 'all') return knn === null && scorer.forAll !== undefined;
+    return positiveNodes(filter).some(
+      (node) => node.kind === 'word' || (node.kind === 'tags' && scorer.scoresParts?.(node)),
+    );
   }
 
   override readCursor(words: ArgumentReader): CursorOptions {

@@ -86,16 +86,16 @@ class SearchOptions extends RedisQueryOptions {
 export function parseRedisSearch(scope: QueryScope, given: readonly string[]): SearchPlan {
   const options = new SearchOptions(scope.index, scope.settings);
   const plan = parseSearch(scope, given, options);
-  const { highlight, scorer } = options;
+  const { highlight } = options;
   const { count, hasScores, query, sortBy } = plan;
   const { schema } = scope.index;
-  const scoresDiffer = positiveTerms(query.filter).length > 0 || schema.scoreField !== undefined;
-  const isRanked = sortBy === null && query.knn === null && count > 0 && scoresDiffer;
+  const hasOwnScores = query.knn === null && schema.scoreField !== undefined;
+  const isRanked = sortBy === null && count > 0 && (hasOwnScores || options.hasRelevance(query));
   const sorted =
     schema.keyType === 'HASH' && plan.returned === null ? sortField(schema, plan) : undefined;
   return {
     ...plan,
-    query: { ...query, scorer: isRanked || hasScores ? scorer : null },
+    query: { ...query, scorer: isRanked || hasScores ? options.scorerFor(query) : null },
     hasStoredSortKeys: sorted !== undefined && !sorted.flags?.includes('SORTABLE'),
     decorate: highlight && highlighter(scope.index, query.filter, highlight),
   };

@@ -318,6 +318,29 @@ export class InvertedIndex implements WordSink {
     });
   }
 
+  /** The number of documents that have a term in one of these fields, among all or those of a set. */
+  *documentsWith(
+    name: string,
+    fields: readonly boolean[],
+    within: DocumentSet | undefined,
+    budget: WorkBudget,
+  ): CpuSteps<number> {
+    const postings = this.frequency(name);
+    const isExact = this.lists.length === 1 || postings <= 1;
+    if (isExact && within === undefined && fields.every(Boolean)) return postings;
+    let [count, previous] = [0, -1];
+    yield* this.walk(name, 0, budget, (words, start, end) => {
+      for (let at = start; at < end; at += POSTING_WORDS) {
+        const document = words[at] as number;
+        if (fields[fieldAt(words, at)] !== true) continue;
+        if (document !== previous && within?.has(document) !== false) count++;
+        previous = document;
+      }
+      return true;
+    });
+    return count;
+  }
+
   /** Whether any document has a term in one of these fields. */
   *occursIn(name: string, fields: readonly boolean[], budget: WorkBudget): CpuSteps<boolean> {
     let isFound = false;
