@@ -7,7 +7,7 @@ import { fewNumbers } from '../../../protocol/bytes/byte-views.js';
 import type { Ref } from '../../module.js';
 import { fitsAffix } from '../index/text-index.js';
 import type { DocumentList } from '../store/document-set.js';
-import { fieldAt, frequencyAt, POSTING_WORDS } from '../store/postings.js';
+import { fieldAt, frequencyAt, POSTING_WORDS, type PostingVisitor } from '../store/postings.js';
 import { Cost, type CpuSteps } from '../store/work-budget.js';
 import { type QueryEvaluator, THE_ONLY_FIELD } from './evaluation.js';
 import type { ScoredNode, TagPattern, TermNode } from './filter.js';
@@ -126,31 +126,39 @@ class Occurrences {
     this.document = -1;
   }
 
-  readonly visit = (words: Int32Array, start: number, end: number): boolean => {
+  /** Takes the next postings. Its state is in variables meanwhile, which is faster. */
+  add(words: Int32Array, start: number, end: number): true {
+    const { counted, fields, frequencies, list, offset, places } = this;
     const { corpus, reader, scorer } = this.parts;
+    const { own } = corpus;
+    let { document, documents, frequency, isPlaced, size } = this;
     for (let at = start; at < end; at += POSTING_WORDS) {
-      const document = words[at] as number;
       const field = fieldAt(words, at);
-      if (this.counted[field] !== true) continue;
-      if (document !== this.document) {
-        this.document = document;
-        this.frequency = 0;
-        this.isPlaced = false;
-        if (corpus.own?.has(document) !== false) this.documents++;
+      if (counted[field] !== true) continue;
+      if (words[at] !== document) {
+        document = words[at] as number;
+        frequency = 0;
+        isPlaced = false;
+        if (own === undefined || own.has(document)) documents++;
       }
-      const place = this.list.indexOf(document) - this.offset;
-      if (place < 0 || place >= this.places.length) continue;
-      const isSearched = this.fields[field] === true;
+      const place = list.indexOf(document) - offset;
+      if (place < 0 || place >= places.length) continue;
+      const isSearched = fields[field] === true;
       if (!isSearched && !scorer.countsAllFields) continue;
-      this.frequency = reader.plus(this.frequency, field, frequencyAt(words, at));
-      if (isSearched && !this.isPlaced) {
-        this.places[this.size++] = place;
-        this.isPlaced = true;
+      frequency = reader.plus(frequency, field, frequencyAt(words, at));
+      if (isSearched && !isPlaced) {
+        places[size++] = place;
+        isPlaced = true;
       }
-      if (this.isPlaced) this.frequencies[this.size - 1] = this.frequency;
+      if (isPlaced) frequencies[size - 1] = frequency;
     }
+    this.document = document;
+    this.documents = documents;
+    this.frequency = frequency;
+    this.isPlaced = isPlaced;
+    this.size = size;
     return true;
-  };
+  }
 }
 
 interface ExpansionParts {
@@ -199,6 +207,7 @@ export class ExpansionScores {
     const { budget } = evaluator;
     const [patterns, prefix] = [patternsOf(node), partPrefixOf(node)];
     const found = new Occurrences(this.parts, node, offset, shares.length);
+    const visit: PostingVisitor = (words, start, end) => found.add(words, start, end);
     const best = patterns.length === 1 ? shares : new Float64Array(shares.length);
     const documents = matches.documents.subarray(offset);
     for (const { form, text } of patterns) {
@@ -206,18 +215,14 @@ export class ExpansionScores {
         if (budget.shouldYield(Cost.comparison)) yield;
         if (!fitsAffix(form, text, name)) continue;
         found.begin(fields);
-        yield* terms.walk(name, 0, budget, found.visit);
+        yield* terms.walk(name, 0, budget, visit);
         if (found.size === 0) continue;
         const known = documentFrequencies.size > 0 && documentFrequencies.get(prefix + name);
         const scoreOf = this.scorerOf(known || this.keep(prefix, name, found.documents));
         for (let start = 0; start < found.size; start += PLACES_PER_STEP) {
           const end = Math.min(start + PLACES_PER_STEP, found.size);
-          for (let i = start; i < end; i++) {
-            const place = found.places[i] as number;
-            const frequency = node.kind === 'tags' ? 1 : (found.frequencies[i] as number);
-            const score = this.apply(scoreOf, frequency, documents[place] as number);
-            if (score > (best[place] as number)) best[place] = score;
-          }
+          if (node.kind === 'tags') found.frequencies.fill(1, start, end);
+          this.raise(best, documents, found, start, end, scoreOf);
           if (budget.shouldYield(Cost.comparison * (end - start))) yield;
         }
       }
@@ -226,6 +231,22 @@ export class ExpansionScores {
         shares[i] = (shares[i] as number) + (best[i] as number);
       best.fill(0);
       if (budget.shouldYield(shares.length)) yield;
+    }
+  }
+
+  /** It is outside the generator, where V8 compiles it better. */
+  private raise(
+    best: Float64Array,
+    documents: Int32Array,
+    { frequencies, places }: Occurrences,
+    start: number,
+    end: number,
+    scoreOf: TermScorer,
+  ): void {
+    for (let i = start; i < end; i++) {
+      const place = places[i] as number;
+      const score = this.apply(scoreOf, frequencies[i] as number, documents[place] as number);
+      if (score > (best[place] as number)) best[place] = score;
     }
   }
 
