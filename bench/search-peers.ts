@@ -52,8 +52,8 @@ interface Peers {
 /** A running server. */
 interface Side {
   readonly session: Session;
-  /** Saves its data. Returns the ms that a new process takes to load them and answer `request`. */
-  restartMs(request: Request): Promise<number>;
+  /** Saves its data. Returns the ms that a new process takes to load them, answer `request`, and have this index `ready`. */
+  restartMs(request: Request, index?: string): Promise<number>;
 }
 
 /** Returns the µs that each of the operations in `[first, end)` takes. */
@@ -67,18 +67,18 @@ function withSide(
 ): Promise<void> {
   const settings = ['--dir', mkdtempSync(join(scratch, 'server-')), ...more];
   return withSession(contestant, settings, (session) => {
-    const restartMs = async (request: Request) => {
+    const restartMs = async (request: Request, index?: string) => {
       const total = await totalOf(session, request);
       await session.call('SAVE');
-      const firstAnswer = async (restarted: Session) => {
+      const untilReady = async (restarted: Session) => {
         if ((await totalOf(restarted, request)) !== total) {
           throw new Error(`Cannot measure a restart of ${contestant.name}: its answer has changed`);
         }
+        if (index !== undefined) await restarted.untilReady(index);
         return restarted.server.exactCpuMicros() / 1000;
       };
       const times: number[] = [];
-      while (times.length < ROUNDS)
-        times.push(await withSession(contestant, settings, firstAnswer));
+      while (times.length < ROUNDS) times.push(await withSession(contestant, settings, untilReady));
       return median(times);
     };
     return work({ session, restartMs });
@@ -149,9 +149,10 @@ async function compareText(kind: string, documents: readonly Document[], ours: S
     );
     rows.push([`${name}, µs`, ...cells, [...totals].map((total) => shown(total, 0)).join(' and ')]);
   }
+  // An index without a graph is ready when it answers.
   const first = search('@section:{libs}');
   rows.push([
-    'restart and first query, ms',
+    'restart until ready, ms',
     ...cellsOf(await ours.restartMs(first), await peer.restartMs(first)),
   ]);
   printMarkdown(
@@ -219,7 +220,8 @@ async function compareVectors({ directory, scratch }: Peers, ours: Side, plain: 
   await onServer(plain, write)(0, VECTORS);
   const graphMs = ownMicros(() => new HierarchicalNSW('l2', PIXELS).readIndexSync(file)) / 1000;
   const peerMs = graphMs + (await plain.restartMs(['DBSIZE']));
-  rows.push(['restart and first query, ms', ...cellsOf(await ours.restartMs(knn(10)(0)), peerMs)]);
+  const ourMs = await ours.restartMs(knn(10)(0), 'index');
+  rows.push(['restart until ready, ms', ...cellsOf(ourMs, peerMs)]);
   printMarkdown([`${shown(VECTORS, 0)} images`, 'valkey-ts', 'hnswlib', 'ratio', 'recall'], rows);
 }
 

@@ -66,10 +66,15 @@ export class Session {
   async backfill(name: string, schema: Request): Promise<number> {
     const before = this.server.exactCpuMicros();
     await this.call('FT.CREATE', name, 'SCHEMA', ...schema);
+    await this.untilReady(name);
+    return this.server.exactCpuMicros() - before;
+  }
+
+  /** Waits until an index has all keys, and its graphs all vectors. Not for the dialect of Redis. */
+  async untilReady(name: string): Promise<void> {
     while (!(await this.call('FT.INFO', name)).includes('ready')) {
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
-    return this.server.exactCpuMicros() - before;
   }
 }
 

@@ -4,14 +4,20 @@
  *
  * Valkey is measured only if `$VALKEY_MODULES` names a folder with `libsearch.so`.
  */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Random } from '../datatypes/random.js';
 import { report, title } from './report.js';
 import { type Request, type Session, withSession } from './search-session.js';
-import { contestants, watchedContestants } from './servers.js';
+import { type Contestant, contestants, watchedContestants } from './servers.js';
 
 /** The name of a row, its value, and its number of decimals. */
 type Row = readonly [string, number, number];
+
+/** Saves the data, and runs `work` with a new process that loads them. */
+type Restart = <T>(work: (restarted: Session) => Promise<T>) => Promise<T>;
+type Measure = (session: Session, restart: Restart) => Promise<Row[]>;
 
 const DIMENSIONS = 128;
 const QUERIES = 200;
@@ -33,7 +39,7 @@ function clusteredVectors(count: number): () => Buffer {
   };
 }
 
-async function vectorRows(session: Session, count: number): Promise<Row[]> {
+async function vectorRows(session: Session, restart: Restart, count: number): Promise<Row[]> {
   const draw = clusteredVectors(count);
   const writes = Array.from({ length: count }, (_, i) => ['HSET', `doc:${i}`, 'v', draw()]);
   const queries = Array.from({ length: QUERIES }, draw);
@@ -46,15 +52,16 @@ async function vectorRows(session: Session, count: number): Promise<Row[]> {
     ];
     return ['FT.SEARCH', index, query, 'NOCONTENT', 'PARAMS', '2', 'q', vector];
   };
-  const found = async (index: string, options?: string) => {
+  const found = async (index: string, options?: string, server = session) => {
     const keys: string[][] = [];
     for (let i = 0; i < QUERIES; i++) {
-      keys.push((await session.call(...search(index, i, options))).match(/doc:\d+/g) ?? []);
+      keys.push((await server.call(...search(index, i, options))).match(/doc:\d+/g) ?? []);
     }
     return keys;
   };
 
   await session.pipeline(writes);
+  const bareMicros = await restart(async ({ server }) => server.exactCpuMicros());
   const bare = await session.usedBytes();
   await session.backfill('flat', field('FLAT'));
   const rows: Row[] = [
@@ -62,6 +69,9 @@ async function vectorRows(session: Session, count: number): Promise<Row[]> {
     ['FLAT: query (aim 5,000)', await session.query((i) => search('flat', i)), 0],
   ];
   const truth = await found('flat');
+  const recallOf = (answers: readonly string[][]) =>
+    answers.flatMap((keys, i) => keys.filter((key) => truth[i]?.includes(key))).length /
+    (QUERIES * NEIGHBORS);
   await session.call('FLUSHALL', 'SYNC');
   await session.call('FT.CREATE', 'hnsw', 'SCHEMA', ...field('HNSW'));
   rows.push(['HNSW: insert (aim 1,200)', await session.pipeline(writes), 0]);
@@ -72,13 +82,20 @@ async function vectorRows(session: Session, count: number): Promise<Row[]> {
     [200, '1,000', '1.00'],
   ]) {
     const options = ` EF_RUNTIME ${ef}`;
-    const hits = (await found('hnsw', options)).flatMap((keys, i) =>
-      keys.filter((key) => truth[i]?.includes(key)),
-    );
+    const recall = recallOf(await found('hnsw', options));
     const micros = await session.query((i) => search('hnsw', i, options));
     rows.push([`ef ${ef}: query (aim ${aimMicros})`, micros, 0]);
-    rows.push([`ef ${ef}: recall (aim ${aimRecall})`, hits.length / (QUERIES * NEIGHBORS), 3]);
+    rows.push([`ef ${ef}: recall (aim ${aimRecall})`, recall, 3]);
   }
+  await restart(async (restarted) => {
+    await restarted.untilReady('hnsw');
+    const micros = restarted.server.exactCpuMicros();
+    rows.push(
+      ['restart until ready, ms', micros / 1000, 0],
+      ['no index / that (aim 0.5)', bareMicros / micros, 2],
+      ['ef 10: recall after it', recallOf(await found('hnsw', '', restarted)), 3],
+    );
+  });
   const removals = writes.slice(0, count / 10).map(([, key = '']) => ['DEL', key]);
   return [...rows, ['HNSW: remove', await session.pipeline(removals), 0]];
 }
@@ -188,10 +205,43 @@ async function stallRows(session: Session, count: number): Promise<Row[]> {
   return [['longest stall, ms (aim 1)', await session.server.longestTurnMs(), 1]];
 }
 
-async function compare(measure: (session: Session) => Promise<Row[]>): Promise<void> {
+/** Each document has a tag of its own, and all of them fit the prefix. */
+async function prefixRows(session: Session, count: number): Promise<Row[]> {
+  await session.call('FT.CREATE', 'i', 'SCHEMA', ...SCHEMA);
+  await session.pipeline(documents(count).map((write, i) => [...write, 'tag', `sku${i}`]));
+  const rows: Row[] = [];
+  for (const [name, query] of Object.entries({
+    'all tags': '@tag:{sku*}',
+    'all tags, few matches': '@tag:{sku*} @n:[0 9]',
+    '111 words': 'wcf*',
+    '111 words, few matches': 'wcf* @n:[0 999]',
+  })) {
+    const micros = (...options: Request) =>
+      session.query(() => ['FT.SEARCH', 'i', query, 'NOCONTENT', ...options]);
+    rows.push([name, (await micros('SCORER', 'BM25STD')) / (await micros('SORTBY', 'n')), 2]);
+  }
+  return rows;
+}
+
+async function rowsOf(contestant: Contestant, measure: Measure): Promise<Row[]> {
+  const directory = mkdtempSync(join(tmpdir(), 'bench-'));
+  const settings = [...SETTINGS, '--dir', directory];
+  try {
+    return await withSession(contestant, settings, (session) =>
+      measure(session, async (work) => {
+        await session.call('SAVE');
+        return withSession(contestant, settings, work);
+      }),
+    );
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+async function compare(measure: Measure): Promise<void> {
   const [first, second] = contestants();
-  const ours = await withSession(first, SETTINGS, measure);
-  print(ours, process.env.VALKEY_MODULES ? await withSession(second, SETTINGS, measure) : []);
+  const ours = await rowsOf(first, measure);
+  print(ours, process.env.VALKEY_MODULES ? await rowsOf(second, measure) : []);
 }
 
 function print(ours: readonly Row[], real: readonly Row[]): void {
@@ -204,7 +254,7 @@ export async function searchVectors(): Promise<void> {
   for (const count of [10_000, 100_000]) {
     const size = `${count.toLocaleString('en')} vectors of ${DIMENSIONS} floats`;
     title(`Search, ${size}: CPU µs; the aims are for 100,000`);
-    await compare((session) => vectorRows(session, count));
+    await compare((session, restart) => vectorRows(session, restart, count));
   }
 }
 
@@ -217,6 +267,10 @@ export async function searchText(): Promise<void> {
       [],
     );
   }
+  title(
+    'Search, prefixes in 200,000 hashes: CPU when ranked / with SORTBY; the aim is at most 1.5',
+  );
+  print(await rowsOf(contestants()[0], (session) => prefixRows(session, 200_000)), []);
 }
 
 export async function searchHybrid(): Promise<void> {
