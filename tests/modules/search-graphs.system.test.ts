@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { finish } from '../../modules/search/store/work-budget.js';
+import { fingerprintOf } from '../../modules/search/vector/saved-graph.js';
 import { Crc64 } from '../../persistence/rdb/crc64.js';
 import { Opcode } from '../../persistence/rdb/opcodes.js';
 import { RdbReader } from '../../persistence/rdb/reader.js';
@@ -153,6 +154,13 @@ for (const metric of ['L2', 'IP', 'COSINE']) {
     t.equal(server.engine.context.arena.transientBytes, 0);
   });
 }
+
+t.test('the fingerprint is that of the first version of the format', async (t) => {
+  t.equal(
+    Buffer.from(fingerprintOf(Float32Array.of(1, -2.5, 0)), 'latin1').toString('hex'),
+    '678fe583ee1d616e',
+  );
+});
 
 t.test('each field of each database has its own graph, also with lists of vectors', async (t) => {
   const [server, random] = [await start(t, { emulate: 'redis' }), seeded(t)];

@@ -11,7 +11,7 @@
  *
  * The copies of a node are not saved.
  */
-import { Crc64 } from '../../../persistence/rdb/crc64.js';
+import type { Crc64 } from '../../../persistence/rdb/crc64.js';
 import { RdbReader } from '../../../persistence/rdb/reader.js';
 import { RdbWriter } from '../../../persistence/rdb/writer.js';
 import { latin1, toLatin1 } from '../../../protocol/bytes/bytes.js';
@@ -43,7 +43,11 @@ export interface GraphHeader extends GraphShape {
  * Yields the pieces, and null after other steps. The graph may change between two steps. A node that is inserted
  * meanwhile is left out, because the links that lead to it may belong in pieces that are already written.
  */
-export function* writeGraph(graph: Graph, header: GraphHeader): Generator<Uint8Array | null, void> {
+export function* writeGraph(
+  graph: Graph,
+  header: GraphHeader,
+  crc: Crc64,
+): Generator<Uint8Array | null, void> {
   const { insertions, links, nodes, rows } = graph;
   if (nodes.linked === 0) return;
   const [out, budget] = [new RdbWriter(null), new WorkBudget()];
@@ -68,16 +72,16 @@ export function* writeGraph(graph: Graph, header: GraphHeader): Generator<Uint8A
     }
     // A long name must not make up most of the file.
     if (out.size >= PIECE_BYTES + 2 * headerBytes) {
-      yield withChecksum(out);
+      yield withChecksum(out, crc);
       out.rewind(headerBytes);
     } else if (budget.shouldYield(1)) yield null;
   }
-  if (out.size > headerBytes) yield withChecksum(out);
+  if (out.size > headerBytes) yield withChecksum(out, crc);
 }
 
 /** Valid until `out` is written again. */
-function withChecksum(out: RdbWriter): Uint8Array {
-  const crc = new Crc64().update(out.finish());
+function withChecksum(out: RdbWriter, crc: Crc64): Uint8Array {
+  crc.reset().update(out.finish());
   const at = out.take(CHECKSUM_BYTES);
   crc.writeTo(out.bytes, at);
   return out.finish();
@@ -90,12 +94,12 @@ export class PieceReader {
   readonly entry: number;
   private readonly reader = new RdbReader();
 
-  constructor(piece: Uint8Array) {
+  constructor(piece: Uint8Array, crc: Crc64) {
     const end = piece.length - CHECKSUM_BYTES;
     this.reader.point(piece, 0, Math.max(0, end));
     const version = this.number();
     if (version !== VERSION) throw new RangeError(`its version ${version} is unknown`);
-    if (!new Crc64().update(piece, 0, end).equals(piece, end))
+    if (!crc.reset().update(piece, 0, end).equals(piece, end))
       throw new RangeError('its checksum is wrong');
     this.header = {
       database: this.number(),

@@ -3,6 +3,7 @@
  *
  * That happens when the load has ended: until then an index may not exist, or an AOF may replace it.
  */
+import { Crc64 } from '../../../persistence/rdb/crc64.js';
 import type { ModuleHints } from '../../../persistence/values/module.js';
 import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { ModuleHost } from '../../module.js';
@@ -41,7 +42,7 @@ function nameOf({ alias, database, index }: GraphHeader): string {
 function* piecesOf(fields: readonly GraphField[]): Generator<Uint8Array | null, void> {
   for (const { header, owner, vectors } of fields) {
     if (owner.isClosed || vectors.isRestoring || vectors.graph === null) continue;
-    for (const piece of writeGraph(vectors.graph, header)) {
+    for (const piece of writeGraph(vectors.graph, header, owner.keyspace.singleton(Crc64))) {
       yield piece;
       if (owner.isClosed) break;
     }
@@ -66,7 +67,7 @@ export class GraphHints implements ModuleHints {
 
   read(piece: Uint8Array): void {
     try {
-      const reader = new PieceReader(piece);
+      const reader = new PieceReader(piece, this.host.keyspace.singleton(Crc64));
       reader.readNodes(this.graphOf(reader));
     } catch (error) {
       if (this.hasWarned) return;

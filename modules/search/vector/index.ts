@@ -204,6 +204,7 @@ export class VectorIndex {
     if (own === NO_NODE) return;
     const node = graph?.substituteOf(own) ?? own;
     const [row, heir] = [nodes.rows[node] as number, nodes.documents[node] as number];
+    this.restoration?.removed(node);
     graph?.remove(node);
     if (nodes.isLinked(node)) {
       nodes.unlink(node);

@@ -145,9 +145,11 @@ export class GraphLinks extends LinkBlocks {
 
   /** As `read`, with all numbers that the list has. */
   readUnchecked(node: number, layer: number, into: Int32Array): number {
-    const at = this.listAt(layer);
-    const count = this.word(node, at);
-    for (let i = 0; i < count; i++) into[i] = this.word(node, at + 1 + i);
+    const ref = this.nodes.links[node] as number;
+    const words = this.arena.words[ref >>> 16] as Int32Array;
+    const at = ((ref & 0xffff) << 2) + this.listAt(layer);
+    const count = words[at] as number;
+    for (let i = 0; i < count; i++) into[i] = words[at + 1 + i] as number;
     return count;
   }
 

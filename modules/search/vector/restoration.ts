@@ -54,6 +54,12 @@ export class Restoration {
     if (hasBlock || this.nodeOf(number) !== NO_NODE) this.graph.links.setStamp(node, ~number);
   }
 
+  /** To be called while the node still has its block. */
+  removed(node: number): void {
+    const number = ~this.graph.links.stampOf(node);
+    if (this.nodeOf(number) === node) this.saved.nodes.set(number, NO_NODE);
+  }
+
   /** Vectors may be stored and removed between its steps. Returns the number of probes that the graph needs. */
   *link(): CpuSteps<number> {
     const { graph, saved } = this;
@@ -88,10 +94,8 @@ export class Restoration {
 
   /** The node that has the block of a saved number. `NO_NODE` if there is none, or no longer. */
   private nodeOf(number: number): number {
-    const { links, nodes } = this.graph;
-    const node = number >= 0 && this.saved.has(number) ? this.saved.nodes.get(number) : NO_NODE;
-    const isThere = node !== NO_NODE && (nodes.rows[node] ?? -1) >= 0;
-    return isThere && links.stampOf(node) === ~number ? node : NO_NODE;
+    const node = number < 0 ? NO_NODE : this.saved.nodes.get(number);
+    return node >= 0 ? node | 0 : NO_NODE;
   }
 
   /** Returns whether the node has kept enough links. */
