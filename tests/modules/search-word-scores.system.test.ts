@@ -104,10 +104,9 @@ t.test(
     const write = (key) =>
       call('HSET', key, 'a', 'runs running runs', 'b', 'rust run cup', 't', 'red,rent,red');
     for (const key of [1, 2, 33_000]) await write(key);
-    const steps = runSearch(
-      scope,
-      dialect.parseSearch(scope, [Object.keys(LEAVES).join('|'), 'WITHSCORES']),
-    );
+    // So many expansions are not all scored for the whole list at once.
+    const query = [...Object.keys(LEAVES), ...Array(6).fill('@t:{re*}')].join('|');
+    const steps = runSearch(scope, dialect.parseSearch(scope, [query, 'WITHSCORES']));
     let step = steps.next();
     await write(2);
     while (!step.done) step = steps.next();
