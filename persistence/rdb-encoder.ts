@@ -61,7 +61,7 @@ export interface FileMetadata {
   /** The source of each function library. */
   readonly functionLibraries: readonly Uint8Array[];
   readonly importedSlots: readonly ImportedSlots[];
-  /** Whether the `ModuleHints` of modules are left out. @internal */
+  /** Whether the `AuxiliaryHints` of modules are left out. @internal */
   readonly omitsHints?: boolean;
 }
 

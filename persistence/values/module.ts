@@ -99,7 +99,7 @@ export interface AuxiliaryData {
    */
   rewrite?(): readonly AuxiliaryRequest[];
   /** @internal */
-  readonly hints?: ModuleHints;
+  readonly hints?: AuxiliaryHints;
 }
 
 /**
@@ -108,7 +108,7 @@ export interface AuxiliaryData {
  *
  * @internal
  */
-export interface ModuleHints {
+export interface AuxiliaryHints {
   /** Called when a snapshot begins. Each step is short, and gives a piece or null. They may never be run to their end. */
   write(): Iterable<Uint8Array | null>;
   /** The piece is valid during the call. It may be damaged, and its load may still fail. Must not throw. */

@@ -4,7 +4,7 @@
  * That happens when the load has ended: until then an index may not exist, or an AOF may replace it.
  */
 import { Crc64 } from '../../../persistence/rdb/crc64.js';
-import type { ModuleHints } from '../../../persistence/values/module.js';
+import type { AuxiliaryHints } from '../../../persistence/values/module.js';
 import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { ModuleHost } from '../../module.js';
 import type { VectorFieldIndex } from '../index/fields.js';
@@ -49,7 +49,7 @@ function* piecesOf(fields: readonly GraphField[]): Generator<Uint8Array | null, 
   }
 }
 
-export class GraphHints implements ModuleHints {
+export class GraphHints implements AuxiliaryHints {
   private readonly host: ModuleHost<unknown>;
   private readonly registry: Registry;
   /** Those of the load in progress, by `nameOf`. */
