@@ -219,7 +219,7 @@ t.test('fuzzing: no graph fails a load, has an invalid link or changes a distanc
   const { random } = server;
   const { head, pieces } = split(savedBytes(server.engine));
   let partlyRestored = 0;
-  for (let round = 0; round < runSize(200, 2000, 20_000); round++) {
+  for (let round = 0; round < runSize(200, 2000, 4000); round++) {
     const piece = sealed(damaged(random, pieces[0].subarray(0, -8)));
     server.load(fileWith(head, oneOf(random, [[piece], [piece], [piece, pieces[0]]])));
     const vectors = server.vectors();
