@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { SearchCluster } from '../../modules/search/cluster/cluster.js';
+import { TextIndex } from '../../modules/search/index/text-index.js';
 import { QueryEvaluator } from '../../modules/search/query/evaluation.js';
 import { runSearch } from '../../modules/search/query/search.js';
 import { InvertedIndex } from '../../modules/search/store/inverted-index.js';
@@ -199,4 +200,44 @@ for (const emulate of ['valkey', 'redis']) {
       }
     }
   });
+}
+
+for (const emulate of ['valkey@9.2', 'redis']) {
+  t.test(
+    `${emulate}: a page that skips long documents is the start of the whole ranking`,
+    async (t) => {
+      const random = seeded(t);
+      const { call } = await startWithIndex(t, emulate, 'SCHEMA a TEXT t TAG n NUMERIC');
+      const write = (key, words) =>
+        call(
+          'HSET',
+          key,
+          'a',
+          'word '.repeat(words),
+          't',
+          oneOf(random, ['red', 'red,blue']),
+          'n',
+          random.int(3),
+        );
+      const COUNT = 1100;
+      for (let key = 0; key < COUNT; key++) await write(key, 6 + random.int(3));
+      const search = (text, count) =>
+        call('FT.SEARCH', 'i', text, 'WITHSCORES', 'NOCONTENT', 'LIMIT', 0, count);
+      const queries = ['*', '@t:{blue} @n:[1 2]', '(@t:{red})=>{$weight: 3} @t:{blue} -@n:[0 0]'];
+      for (let round = 0; round < runSize(40, 400); round++) {
+        const key = random.int(COUNT);
+        await (random.int(4) === 0 ? call('DEL', key) : write(key, random.int(9)));
+        const [text, count] = [oneOf(random, queries), 1 + random.int(12)];
+        // With a second tag that no document has, every match is scored.
+        const whole = await search(text.replace('{blue}', '{blue|none}'), COUNT);
+        assert.deepEqual(await search(text, count), whole.slice(0, 1 + 2 * count), text);
+      }
+      const reads = t.capture(TextIndex.prototype, 'lengthOf', TextIndex.prototype.lengthOf);
+      for (let key = 0; key < COUNT; key++) await write(key, key === 0 ? 1 : 9);
+      await search('*', 1);
+      reads();
+      await search('*', 1);
+      t.ok(reads().length < COUNT / 2);
+    },
+  );
 }

@@ -38,6 +38,9 @@ function* wordsUnder(list: TermList | null, head: string): Generator<string, voi
   for (const name of list?.withPrefix(head + LAST_BYTE) ?? []) yield name.slice(head.length + 1);
 }
 
+/** So many consecutive documents share a least length. */
+export const RUN_DOCUMENTS = 256;
+
 export class TextIndex implements TermListener {
   readonly analyzer: Analyzer;
   /** The position of a field here is its number in `terms`. */
@@ -46,6 +49,8 @@ export class TextIndex implements TermListener {
   readonly weights: readonly number[];
   /** By document: the number of words in all text fields. */
   private readonly lengths: DocumentColumn;
+  /** For each run of documents, until one of them changes. */
+  private readonly leastLengths: (number | undefined)[] = [];
   /** By document: the weighted frequency of its most frequent word. NaN while its fields are being updated. */
   readonly maxFrequencies: DocumentColumn;
   readonly keyspace: Keyspace;
@@ -86,6 +91,7 @@ export class TextIndex implements TermListener {
       hasChanged = terms.set(document, field, texts.length > 0 ? read : null);
     } finally {
       lengths.set(document, this.lengthOf(document) + terms.occurrences - before);
+      this.leastLengths[Math.floor(document / RUN_DOCUMENTS)] = undefined;
       if (hasChanged) maxFrequencies.set(document, NaN);
     }
     if (field === weights.length - 1 && Number.isNaN(maxFrequencies.get(document)))
@@ -94,6 +100,18 @@ export class TextIndex implements TermListener {
 
   lengthOf(document: number): number {
     return this.lengths.get(document) || 0;
+  }
+
+  /** The least length in a document's run. A number that is not in use counts as 0. */
+  leastLengthNear(document: number): number {
+    const run = Math.floor(document / RUN_DOCUMENTS);
+    let least = this.leastLengths[run];
+    if (least !== undefined) return least;
+    least = Infinity;
+    for (let i = 0; i < RUN_DOCUMENTS; i++)
+      least = Math.min(least, this.lengthOf(run * RUN_DOCUMENTS + i));
+    this.leastLengths[run] = least;
+    return least;
   }
 
   private *entriesOf(word: string): Generator<[TermList, string], void> {

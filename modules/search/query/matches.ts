@@ -15,9 +15,10 @@ import { parseNumber } from '../syntax/numbers.js';
 import type { SearchSettings } from '../syntax/settings.js';
 import { QueryEvaluator } from './evaluation.js';
 import { positiveTerms, type QueryNode } from './filter.js';
+import { rankByLength } from './length-ranking.js';
 import type { DocumentMatcher } from './matcher.js';
 import type { Query } from './query.js';
-import { Ranking } from './ranking.js';
+import { Ranking, type Scores } from './ranking.js';
 import { type CorpusStatistics, corpusStatistics, ownDocuments } from './statistics.js';
 import type { Knn } from './vectors.js';
 
@@ -104,7 +105,7 @@ export class Matches implements DocumentWatcher {
   private readonly knn: Knn | null;
   private readonly matcher: DocumentMatcher;
   private readonly query: Query;
-  private ranking: Ranking | null = null;
+  private ranking: Scores | null = null;
   private found: DocumentSet | Match[] = [];
   /** From `QueryScope.fetch`. It may stop watching the index, but only after this object has begun to. */
   private whole: Matches | undefined;
@@ -153,8 +154,11 @@ export class Matches implements DocumentWatcher {
     this.ranking = this.whole?.ranking ?? null;
     if (scorer === null || statistics === undefined || this.ranking !== null) return;
     const ranked = isKept || Array.isArray(this.found) ? this.asSet() : this.found;
-    this.ranking = new Ranking(evaluator, filter, ranked, scorer, { statistics, own });
-    yield* this.ranking.scoreMatches();
+    this.ranking = rankByLength(evaluator, filter, ranked, scorer, statistics);
+    if (this.ranking !== null) return;
+    const ranking = new Ranking(evaluator, filter, ranked, scorer, { statistics, own });
+    this.ranking = ranking;
+    yield* ranking.scoreMatches();
   }
 
   /** Returns a copy. */
@@ -310,6 +314,7 @@ export class Matches implements DocumentWatcher {
     const ranking = hasFinalScores ? this.ranking : null;
     for (let document = found.next(first); document >= 0; document = found.next(document + 1)) {
       if (ranking !== null) document = ranking.skipBelow(document, this.minScore);
+      if (document < 0) break;
       const isThere = !this.changes?.removed.has(document) && this.stillMatches(document);
       if (isThere && !visit(document, undefined)) break;
       if (this.budget.shouldYield(Cost.comparison)) return document + 1;

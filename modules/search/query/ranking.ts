@@ -49,7 +49,17 @@ interface Batch {
   readonly isRewritten: boolean;
 }
 
-export class Ranking {
+/** The scores of a query's matches. */
+export interface Scores {
+  /** The score of a match that has not changed during the query. */
+  scoreOf(document: number): number;
+  /** The score of a match that has changed. */
+  rescore(document: number): number;
+  /** Returns this match, a later one, or -1 for none. Those that it skips score less than `minScore`. */
+  skipBelow(document: number, minScore: number): number;
+}
+
+export class Ranking implements Scores {
   private readonly evaluator: QueryEvaluator;
   private readonly filter: QueryNode;
   private readonly scorer: Scorer;
@@ -101,12 +111,10 @@ export class Ranking {
     }
   }
 
-  /** The score of a match that has not changed during the query. */
   scoreOf(document: number): number {
     return this.scores[this.list.indexOf(document)] as number;
   }
 
-  /** Returns this match or a later one. Those that it skips score less than `minScore`. */
   skipBelow(document: number, minScore: number): number {
     const { list, scores } = this;
     const first = list.indexOf(document);
@@ -117,7 +125,6 @@ export class Ranking {
     return list.documents[at] as number;
   }
 
-  /** The score of a match that has changed. */
   rescore(document: number): number {
     const { budget, index } = this.evaluator;
     const sums = zeros(1);
