@@ -1,4 +1,20 @@
-/** Gives background work its share of the time, however long clients keep the event loop busy between two slices. */
+/**
+ * Gives background work its share of the time, however long clients keep the event loop busy between two slices.
+ *
+ * This work is not sliced, so its pause grows with what follows the colon:
+ * - Taking back a slot whose old keys are still being deleted: the keys left in it.
+ * - RANDOMKEY when nearly all keys have expired: those keys. As in Valkey, it deletes the ones that it draws.
+ * - The first HRANDFIELD after a change, when nearly all fields have expired: the fields of the hash.
+ * - `volatile-*` eviction when nearly all keys with a TTL are in slots that are being imported: those keys.
+ * - Reserving the table of a large collection during a load: its elements, up to about 32 MB.
+ * - FLUSHALL, FLUSHDB and SWAPDB: watched and awaited keys, and a writable replica's own TTLs.
+ * - ACL changes, role changes, client eviction, and a cluster's check of blocked clients: the clients.
+ * - Sending a slice's invalidations in BCAST mode: the clients that track the prefix.
+ * - Resizing or trimming the client tracking table: its keys.
+ * - FT.DROPINDEX DD and queries in a transaction, a script or a migrating slot, and the retry of a KNN query: the
+ *   documents that they visit.
+ * - Growing a vector table, a pass over a search bitmap, and finding a graph's new entry point: the index's documents.
+ */
 import type { Clock, Timer } from '../clock.js';
 
 /** Runs `task` once after `delayMs`. */

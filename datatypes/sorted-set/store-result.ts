@@ -1,4 +1,7 @@
-/** Stores the sorted set that a command like ZUNIONSTORE computed. */
+/**
+ * Stores the sorted set that a command like ZUNIONSTORE computed. Even a small result arrives with the hash table and
+ * tree of a large one, which makes it slower than in Valkey.
+ */
 import { type Call, EventClass } from '../command/call.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { NEVER, Type } from '../store/entry.js';

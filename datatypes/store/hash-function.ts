@@ -19,7 +19,8 @@ export class KnownHash {
 }
 
 /**
- * HalfSipHash-1-3: a keyed hash of bytes, 32 bits wide, in 32-bit arithmetic.
+ * HalfSipHash-1-3: a keyed hash of bytes, 32 bits wide, in 32-bit arithmetic. It reads half as many bytes per round as
+ * Valkey's SipHash, which shows with names of hundreds of bytes.
  *
  * Its key is random, so that clients cannot choose names whose hashes collide. Should many hashes of a Dict collide all
  * the same, the Dict uses `another` function for them.

@@ -86,6 +86,8 @@ function upperWord(approximation: number, low: number): number {
 /**
  * Writes an int64 in decimal, given its nearest double and its lower word.
  *
+ * JavaScript has no fast 64-bit division, so the number is printed in three parts.
+ *
  * @returns The offset after its last digit.
  */
 export function writeInt64Text(rounded: number, low: number, into: Uint8Array, at: number): number {

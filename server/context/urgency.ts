@@ -2,7 +2,8 @@
  * How much of the event loop clients must leave to a snapshot, or to a stream that lags.
  *
  * An urgency of 0 asks for nothing, and 1 for the usual share. It rises as the buffer of the receiver fills, but only
- * while that helps: a receiver that has stopped reading gains nothing from slower clients.
+ * while that helps: a receiver that has stopped reading gains nothing from slower clients. A disk-based sync cannot
+ * detect that until it sends the file, so continued writes raise its urgency even for a stalled replica.
  */
 
 /** Clients keep a twentieth of the time, however full a buffer is. */

@@ -1,4 +1,7 @@
-/** The text of INFO: the sections that a request selects. */
+/**
+ * The text of INFO: the sections that a request selects. It is slower than in Valkey, because it joins strings in code
+ * that runs too rarely for V8 to optimize it early.
+ */
 import type { Server } from '../server.js';
 import { CLIENTS } from './clients.js';
 import { COMMAND_STATS, ERROR_STATS, LATENCY_STATS } from './command-stats.js';
