@@ -1,4 +1,9 @@
-/** What one shard contributes to a query, how it travels, and how the contributions become one result. */
+/**
+ * What one shard contributes to a query, how it travels, and how the contributions become one result.
+ *
+ * For FT.AGGREGATE, a shard sends its groups if the query has no KNN clause and only APPLY and FILTER precede the first
+ * GROUPBY. Otherwise it sends its nearest neighbors, or the rows that can pass the stages up to the first SORTBY or LIMIT.
+ */
 
 import type { HeapGuard } from '../../../datatypes/heap.js';
 import { SLOT_COUNT, type SlotRange } from '../../../datatypes/store/slots/slots.js';
