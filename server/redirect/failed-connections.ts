@@ -31,6 +31,7 @@ export class FailedConnections {
     const events: EventEmitter = socket;
     const failed = (error: Error) => {
       events.off('connect', reached);
+      // HTTP clients do not count.
       if ('_httpMessage' in socket || !this.isUnserved(address)) return;
       // `fetch` publishes its error after this listener.
       events.prependOnceListener('close', () => this.ignored.has(error) || this.count(key));
