@@ -12,16 +12,8 @@ import { createRequire } from 'node:module';
 import { basename, isAbsolute, join, relative, sep } from 'node:path';
 import { CHUNK, COMMON_JS } from './options.mjs';
 
-/** The entries of each late chunk. */
+/** The entries of each late chunk. What saves or loads data stays in the core, because the library's files may be gone by then. */
 const LATE_CHUNKS = {
-  load: [
-    'persistence/rdb-file.ts',
-    'persistence/rdb-load.ts',
-    'server/persistence/aof-load.ts',
-    'server/replication/replica/disk-load.ts',
-    'server/replication/replica/diskless-load.ts',
-    'server/replication/replica/rdb-channel.ts',
-  ],
   'module-host': [
     'server/modules/guard.ts',
     'server/modules/guarded-host.ts',
@@ -82,7 +74,7 @@ const LATE_CHUNKS = {
  * the core, so that a small file does not make one feature load another.
  */
 const BUILDS_ON = {
-  check: ['load', 'exec'],
+  check: ['exec'],
   'exec-servers': ['exec', 'warm-up'],
   init: ['exec', 'warm-up', 'exec-servers'],
   search: ['json'],

@@ -72,7 +72,7 @@ t.test('A chunk of the library is read when it is first needed', async (t) => {
     const { createCluster, createServer } = require('valkey-ts');
     const chunksOf = async (server, ...words) => {
       await server.call(...words).catch(() => {});
-      return read.splice(0).flatMap((path) => /(\\w+)-[A-Z0-9]{8}\\.cjs$/.exec(path)?.[1] ?? []).sort();
+      return read.splice(0).flatMap((path) => /([\\w-]+)-[A-Z0-9]{8}\\.cjs$/.exec(path)?.[1] ?? []).sort();
     };
     const valkey = await createServer({ listen: false });
     valkey.reset();
@@ -85,7 +85,7 @@ t.test('A chunk of the library is read when it is first needed', async (t) => {
   t.strictSame(resultOf(body, [], projectWith(t, tarball)), [
     ['core', 'realm'],
     ['lua'],
-    ['bloom', 'json', 'redis', 'search', 'sketches', 'timeseries'],
+    ['bloom', 'json', 'module-host', 'redis', 'search', 'sketches', 'timeseries'],
     ['regex'],
     ['cluster'],
   ]);
