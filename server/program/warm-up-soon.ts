@@ -1,4 +1,5 @@
 /** Schedules the warm-up, which is a late chunk. */
+import { loopIterations } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import type { Server } from '../server.js';
 import { warmUp } from './warm-up.js';
@@ -10,5 +11,6 @@ export function warmUpSoon(servers: () => readonly Server[], warn: (text: string
   const start = async () => warmUp(servers());
   const fail = ({ message }: Error) =>
     warn(`the warm-up failed, so the first requests may be slow: ${message}`);
-  startTimer(() => void start().catch(fail), DELAY_MS, false);
+  // The delay begins after the next iteration, in which a first startup writes its code cache.
+  void loopIterations(2).then(() => startTimer(() => void start().catch(fail), DELAY_MS, false));
 }

@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import t from 'tap';
@@ -149,9 +149,8 @@ t.test('The program needs none of its files once it serves', async (t) => {
   });
   await until(() => log.includes('Ready to accept'));
   const call = await callerAt(t, port);
-  // The first startup writes its code cache into the package, between that log line and its first reply.
-  await call('PING');
-  rmSync(join(folder, 'node_modules'), { recursive: true });
+  // A first startup may add a code cache to the package at any time, which could make a removal fail.
+  renameSync(join(folder, 'node_modules'), join(folder, 'gone'));
   await call('MODULE', 'LOAD', 'json');
   t.equal(`${await call('EVAL', `return server.call('JSON.SET', 'doc', '$', '1')`, 0)}`, 'OK');
   for (const path of ['/', '/metrics']) t.equal((await get(httpPort, path)).status, 200);

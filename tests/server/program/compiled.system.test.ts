@@ -2,7 +2,15 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { closing } from '../../helpers/closing.js';
@@ -105,7 +113,9 @@ async function startCopy(t) {
 
 t.test('A running program has all of its chunks after its files are gone', async (t) => {
   const { folder, wire } = await startCopy(t);
-  rmSync(folder, { recursive: true });
+  // The warm-up may add a code cache at any time.
+  renameSync(folder, `${folder}-gone`);
+  rmSync(`${folder}-gone`, { recursive: true });
   t.equal(`${await wire.send(['EVAL', 'return 7', '0'])}`, ':7\r\n');
   t.equal(`${await wire.send(['MODULE', 'LOAD', 'search'])}`, '+OK\r\n');
 });
