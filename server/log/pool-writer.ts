@@ -29,8 +29,13 @@ export class PoolWriter {
     this.isScheduled = true;
     nextIteration(() => {
       this.isScheduled = false;
-      this.writeAll(this.take());
+      this.writeNow();
     });
+  }
+
+  /** As `wake`, for a process that is not about to exit. */
+  writeNow(): void {
+    if (!this.isWriting) this.writeAll(this.take());
   }
 
   private writeAll(bytes: Uint8Array | null): void {

@@ -30,7 +30,7 @@ export function standardOutput(
   return stream.logOutput;
 }
 
-/** Call it before the first line of a server. @returns The function to call when its startup has ended. */
+/** Call it before the first line of a server. @returns The function to call when it serves. */
 export function postponeLogThread(): () => void {
   let resume = (): void => {};
   // At exit, a blocked thread of Node's pool must be interrupted.

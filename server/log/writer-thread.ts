@@ -78,6 +78,7 @@ export class WriterThread {
     this.isPostponed = true;
     return () => {
       this.isPostponed = false;
+      this.pool.writeNow();
       startTimer(() => this.startAfterPool(), START_DELAY_MS, false);
     };
   }

@@ -1,5 +1,4 @@
 /** In the package and the executable, stands in for four of the files that main.ts loads: each is in chunks of its own. */
-import { loopIterations } from '../../datatypes/event-loop.js';
 import { Chunks } from './chunks.js';
 import type { Launch } from './launch.js';
 import type { Outcome } from './run.js';
@@ -16,8 +15,6 @@ export async function run(args: readonly string[], launch: Launch): Promise<Outc
   const outcome = await program.run(args, launch);
   // Without a server, most of what a start needs has not been compiled.
   if (outcome === 'serving') {
-    // The log's last lines go first.
-    await loopIterations(1);
     chunks.keep();
     // Clients wait while a later chunk compiles. It needs a cache of its own, because main.ts now changes V8's flags.
     chunks.cacheSuffix = '.late.cache';

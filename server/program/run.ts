@@ -114,9 +114,9 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
   bufferStandardStreams();
   const startLogThread = config.values.logfile === '' ? postponeLogThread() : undefined;
   const options = { commands, isBare: args.length === 0, launch, watches };
-  const isServing = await serve(config, loaded, options);
+  if (!(await serve(config, loaded, options))) return 'ended';
   startLogThread?.();
-  return isServing ? 'serving' : 'ended';
+  return 'serving';
 }
 
 /** Tries directives on a table of their own while they are read, so that an error can name its line. */

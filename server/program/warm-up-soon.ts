@@ -11,6 +11,6 @@ export function warmUpSoon(servers: () => readonly Server[], warn: (text: string
   const start = async () => warmUp(servers());
   const fail = ({ message }: Error) =>
     warn(`the warm-up failed, so the first requests may be slow: ${message}`);
-  // The delay begins after the next iteration, in which a first startup writes its code cache.
-  void loopIterations(2).then(() => startTimer(() => void start().catch(fail), DELAY_MS, false));
+  // The delay begins in the next iteration, after a first startup has written its code cache.
+  void loopIterations(1).then(() => startTimer(() => void start().catch(fail), DELAY_MS, false));
 }
