@@ -70,6 +70,8 @@ const WITH_REQUEST = /^(acl dryrun|command getkeys\w*) /;
 
 /** The indexes of the words that may be, or hold, a password, in ascending order. */
 export function passwordsIn(words: readonly string[]): number[] {
+  const name = words[0]?.toLowerCase() ?? '';
+  if (!WITH_PASSWORDS.has(name) && name !== 'command' && !name.includes(' ')) return [];
   const lower = words.map((word) => word.toLowerCase());
   // Several words may have been sent as one by mistake.
   const split = lower.flatMap((word, i) =>

@@ -487,7 +487,7 @@ const FILE_USERS = {
   ],
   'the client, and the files of a project': ['server/program/cli/', 'server/program/init/'],
   'the run directory of exec, which is deleted at exit': [
-    ...['environment', 'exec', 'isolation', 'node-wrapper', 'programs'].map(
+    ...['environment', 'exec', 'isolation', 'node-wrapper', 'output-relay', 'programs'].map(
       (name) => `server/program/exec/${name}.ts`,
     ),
     'server/redirect/',

@@ -32,6 +32,8 @@ export interface KeySource {
   facts(db: number, key: string): Promise<KeyFacts>;
   /** The first page of a key's value. */
   value(db: number, key: string, type: string): Promise<Value>;
+  /** The address of the page with a key's commands, if they were recorded. */
+  linkToHistory?(db: number, key: string): string;
   /** Missing for a recording. */
   readonly live?: LiveSource;
 }

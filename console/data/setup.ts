@@ -16,6 +16,9 @@ export interface Report {
   readonly title: string;
   /** Text: why the test failed. Null for a report that was asked for without a failure. */
   readonly failure: string | null;
+  /** The end of what the command of `exec` has printed, as text, and the size of what came before. */
+  readonly output: { readonly text: string; readonly cutBytes: number } | null;
+  readonly errors: readonly ErrorGroup[];
   /** Null when commands were not recorded. */
   readonly events: readonly ReportEvent[] | null;
   /** Older events that were not kept. */
@@ -30,6 +33,19 @@ export interface Report {
   readonly droppedKeys: number;
 }
 
+/** Error replies to one command that differ only in their arguments. */
+export interface ErrorGroup {
+  readonly command: string;
+  /** Of the first one. */
+  readonly text: string;
+  /** `script` or `EXEC` if that has run the command, and otherwise empty. */
+  readonly origin: string;
+  /** Whether clients usually handle it themselves, as they do NOSCRIPT. */
+  readonly isRoutine: boolean;
+  /** Includes those whose events were dropped. */
+  readonly count: number;
+}
+
 interface Origin {
   /** Which server or cluster, if the report has several with separate keyspaces. */
   readonly server?: string;
@@ -39,6 +55,8 @@ interface Moment extends Origin {
   readonly atMs: number;
   /** Which server, and which of its nodes; empty for a single server. */
   readonly node: string;
+  /** The number of events of that node that were dropped just before this one. */
+  readonly gap?: number;
 }
 
 export interface CommandEvent extends Moment {
@@ -49,11 +67,22 @@ export interface CommandEvent extends Moment {
   /** Bytes of the request that are not in `words`. */
   readonly cutBytes: number;
   readonly keys: readonly string[];
-  /** RESP: the reply, and the pushes that the client got before its next request. */
+  /** In RESP. */
   readonly reply: string;
   readonly cutReplyBytes: number;
   /** The effect of an injected fault on the request; empty if there was none. */
   readonly fault: string;
+  /** The index of its error in `Report.errors`. */
+  readonly error?: number;
+  /** The commands that its scripts have run, and those that have failed in its transaction. Their `client` is the origin. */
+  readonly calls?: readonly CommandEvent[];
+}
+
+/** A push message to a client, such as that of a channel. `reply` has it. */
+export interface MessageEvent
+  extends Moment,
+    Pick<CommandEvent, 'client' | 'db' | 'keys' | 'reply' | 'cutReplyBytes'> {
+  readonly kind: 'message';
 }
 
 /** An expiry, a restart, the start or end of a fault, or the version that a rejected request needs. */
@@ -64,7 +93,7 @@ export interface NoteEvent extends Moment {
   readonly keys: readonly string[];
 }
 
-export type ReportEvent = CommandEvent | NoteEvent;
+export type ReportEvent = CommandEvent | MessageEvent | NoteEvent;
 
 export interface RecordedKey extends KeyFacts, Origin {
   readonly db: number;

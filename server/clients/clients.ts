@@ -1,4 +1,5 @@
 /** All clients of a server: who is connected, which one is being served, and how much memory they take. */
+
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { ServerContext } from '../context/context.js';
 import { type ClientUsage, describeClient, identifyClient } from './description.js';
@@ -7,6 +8,7 @@ import { ResumeQueue } from './resume-queue.js';
 import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
 import { excludedBytesOf, isServerLink, memoryOf } from './state/memory.js';
 import type { Transport } from './state/transport.js';
+import type { Tracer } from './tracer.js';
 
 /** After so many connections, the table of clients is copied. The REST API has one for each request. */
 const RENEW_EVERY = 256;
@@ -18,6 +20,8 @@ export interface ClientsParts {
 }
 
 export class Clients {
+  /** @internal */
+  tracer: Tracer | null = null;
   /** The client whose turn it is: its replies are written to `reply`. */
   serving: Client | null = null;
   /** The client whose command runs, including that command's side effects. Valkey: `server.executing_client`. */

@@ -7,6 +7,7 @@
 import { nextIteration } from '../../datatypes/event-loop.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
+import type { Request } from '../../protocol/request.js';
 import type { ServerContext } from '../context/context.js';
 import type { Clients } from './clients.js';
 import { Outbox } from './outbox.js';
@@ -53,8 +54,9 @@ export class Replies {
     return pushes;
   }
 
-  /** Replies with an error, and counts it. */
-  error(client: Client, error: Refusal): void {
+  /** Replies with an error, and counts it. @param queued - The command of a transaction that has the error. */
+  error(client: Client, error: Refusal, queued?: Request): void {
+    this.clients.tracer?.failed(client, error, queued);
     this.outputOf(client).error(error);
     this.context.stats.countError(error);
   }

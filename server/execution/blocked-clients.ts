@@ -181,8 +181,7 @@ export class BlockedClients implements DatabaseListener {
     const { running } = this.executor;
     // Valkey counts the failure for the command that unblocks.
     if (running !== null) running.failedCalls++;
-    blocked.entry.rejectedCalls++;
-    this.context.stats.countError(UNBLOCKED);
+    this.countRejection(blocked, UNBLOCKED);
     this.end(blocked, (reply) => reply.raw(UNBLOCKED.bytes));
     return true;
   }
@@ -202,8 +201,7 @@ export class BlockedClients implements DatabaseListener {
       if (blocked.awaits === 'answer' && !blocked.entry.isWrite) continue;
       const redirected = blocked.awaits === 'keys' ? redirect(blocked) : null;
       const error = redirected ?? UNBLOCKED_BY_ROLE;
-      blocked.entry.rejectedCalls++;
-      this.context.stats.countError(error);
+      this.countRejection(blocked, error);
       this.end(blocked, (reply) => {
         reply.raw(error.bytes);
         if (redirected === null) client.closing = true;
@@ -220,10 +218,15 @@ export class BlockedClients implements DatabaseListener {
     for (const { waiting: blocked } of this.clients.values()) {
       const error = blocked?.awaits === 'keys' ? refuse(blocked) : null;
       if (blocked === null || error === null) continue;
-      blocked.entry.rejectedCalls++;
-      this.context.stats.countError(error);
+      this.countRejection(blocked, error);
       this.end(blocked, (reply) => reply.raw(error.bytes));
     }
+  }
+
+  private countRejection({ client, entry }: BlockedRequest, error: Refusal): void {
+    entry.rejectedCalls++;
+    this.context.stats.countError(error);
+    this.clients.tracer?.failed(client, error);
   }
 
   /** Call it after the clock has skipped time. @internal */

@@ -265,7 +265,10 @@ export class Executor implements CommandRunner {
     const { client, entry, request } = blocked;
     const reply = this.parts.replies.outputOf(client);
     reply.resp = client.resp;
+    const { errors } = reply;
     if (client.options.replyMode === ReplyMode.on) answer(reply);
+    if (reply.errors > errors && reply.lastError)
+      this.clients.tracer?.failed(client, reply.lastError);
     this.endRequest(client, entry);
     rerunCall.client = client;
     rerunCall.request = request;
@@ -287,7 +290,7 @@ export class Executor implements CommandRunner {
         const { request, entry } = next;
         const refused = this.access.refuseQueued(client, entry, request);
         if (refused !== null) {
-          this.parts.replies.error(client, refused);
+          this.parts.replies.error(client, refused, request);
           continue;
         }
         queuedCall.request = request;
@@ -503,11 +506,12 @@ export class Executor implements CommandRunner {
     if (hotKeys.gap > 0 && --hotKeys.gap === 0) hotKeys.sample(call, entry);
   }
 
-  private countFailure({ reply, request }: ClientCall, entry: CommandEntry): void {
+  private countFailure({ client, reply, request }: ClientCall, entry: CommandEntry): void {
     this.attributedErrors = reply.errors;
     entry.failedCalls++;
     if (reply.lastError === null) return;
     this.stats.countError(reply.lastError);
+    this.clients.tracer?.failed(client, reply.lastError, request);
     const { executing } = this.clients;
     if (executing?.mustObey) this.reportDivergence(executing, reply.lastError, entry, request);
   }

@@ -79,7 +79,9 @@ export class Interception implements Interceptor {
 
   /** Begins to record for a report, unless it does. */
   startRecorder(): Recorder {
-    this.recorder ??= new Recorder(this.server);
+    this.recorder ??= new Recorder(this.server, (request, entry) =>
+      this.reader.keysOf(request, entry),
+    );
     this.faults.onChange = (text) => this.recorder?.note(text);
     return this.recorder;
   }
@@ -88,7 +90,7 @@ export class Interception implements Interceptor {
     const { faults, recorder, server } = this;
     const isObserved = this.history !== null || this.events.listenerCount('command') > 0;
     if (client.id === INTERNAL_CLIENT_ID && client.transport instanceof LocalConnection) {
-      recorder?.command(client, request, entry, this.reader.read(client, request, entry).keys);
+      recorder?.command(client, request, entry);
     }
     const isNeeded = isObserved || recorder !== null || faults.anyActive;
     if (!isNeeded || isExempt(client)) {
@@ -103,7 +105,7 @@ export class Interception implements Interceptor {
     const wasDelayed = faults.wasDelayed(client);
     if (isObserved && !wasDelayed) this.record(client, request, sent);
     const action = faults.actionFor(sent, entry, wasDelayed);
-    const recorded = wasDelayed ? undefined : recorder?.command(client, request, entry, sent.keys);
+    const recorded = wasDelayed ? undefined : recorder?.command(client, request, entry);
     if (recorded !== undefined && action !== null) recorded.fault = describe(action);
     if (action?.kind === 'delay') faults.delayRequest(client, action.ms);
     else if (action?.kind === 'drop' && action.when === 'before') server.clients.closeNow(client);

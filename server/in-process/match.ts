@@ -87,18 +87,19 @@ export class RequestInspector {
   read(client: Client, request: Request, entry: CommandEntry | undefined): SentRequest {
     return {
       name: (entry?.fullName ?? textOf(request, 0)).toLowerCase(),
-      keys: this.keysOf(request, entry),
+      keys: this.keysOf(request, entry).map((key) => new Uint8Array(key)),
       clientId: client.id,
       clientName: client.identity.name,
     };
   }
 
-  private keysOf(request: Request, entry: CommandEntry | undefined): Uint8Array[] {
+  /** Views of the request's bytes. */
+  keysOf(request: Request, entry: CommandEntry | undefined): Uint8Array[] {
     if (entry === undefined || !entry.arityFits(request.argc)) return [];
     this.call.request = request;
     const keys = [...(findKeys(entry.command, this.call) ?? [])];
     this.call.request = NO_REQUEST;
-    return keys.map(({ index }) => Uint8Array.from(request.argument(index)));
+    return keys.map(({ index }) => request.argument(index));
   }
 }
 

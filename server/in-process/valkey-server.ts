@@ -513,6 +513,7 @@ export class ValkeyServer<C extends Clock = Clock> {
     return {
       node,
       engine,
+      plan: this.plan,
       recorder: this.installed?.recorder ?? null,
       run: engine.sentinel ? null : run,
     };

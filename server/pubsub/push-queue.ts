@@ -29,6 +29,7 @@ export class PushQueue {
   send(client: Client, message: PushMessage): void {
     if (client.closing || client.closed) return;
     const bytes = message.encoded(client.resp);
+    this.clients.tracer?.pushed(client, bytes);
     if (client === this.clients.executing) {
       const deferred = this.deferred.get(client) ?? new GrowingBytes(bytes.length);
       this.deferred.set(client, deferred);
@@ -36,6 +37,7 @@ export class PushQueue {
       return;
     }
     const output = this.replies.outputOf(client);
+    this.clients.tracer?.writesPushes(client, bytes.length);
     output.shared(bytes);
     if (output.pendingBytes > this.clients.replyBuffers.roomFor(client)) {
       this.replies.limits.check(client);
@@ -47,6 +49,7 @@ export class PushQueue {
     const deferred = this.deferred.get(client);
     if (deferred === undefined) return;
     this.deferred.delete(client);
+    this.clients.tracer?.writesPushes(client, deferred.used);
     this.replies.outputOf(client).shared(deferred.bytes.subarray(0, deferred.used));
   }
 }

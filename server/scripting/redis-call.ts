@@ -29,6 +29,7 @@ import type { Thread } from '../../scripting/machine/thread.js';
 import type { LuaValue } from '../../scripting/machine/values.js';
 import { ReplyReader, tagged } from '../../scripting/reply-reader.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
+import type { Clients } from '../clients/clients.js';
 import { Client } from '../clients/state/client.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
 import { unknownSubcommandOf } from '../command-table/unknown-command.js';
@@ -71,6 +72,7 @@ function appendDouble(args: GrowingBytes, value: number, isShortest: boolean): v
 }
 
 export interface ScriptCallsParts {
+  readonly clients: Pick<Clients, 'tracer'>;
   readonly commands: CommandTable;
   readonly dialectCommands: Pick<
     DialectCommands,
@@ -103,6 +105,7 @@ export class ScriptCalls {
   private machine: Machine | null = null;
   private readonly readReply = (bytes: Buffer, start: number, end: number): LuaValue => {
     if (this.run?.watcher?.wantsCalls) this.run.watcher.replied(bytes, start, end);
+    this.parts.clients.tracer?.scriptCalled(this.client, this.request, bytes.subarray(start, end));
     this.failed = ReplyReader.isError(bytes, start);
     if (this.failed) return errorTable(ReplyReader.errorOf(bytes, start, end));
     this.machine?.allocate(ReplyReader.memoryOf(bytes, start, end));
@@ -157,23 +160,24 @@ export class ScriptCalls {
     const watcher = run.watcher?.wantsCalls ? run.watcher : null;
     if (malformed !== null) {
       watcher?.callMalformed(malformed);
-      return this.fail(
-        thread,
-        tagged('err', this.parts.dialectCommands.reworded(malformed).message),
-        raises,
-      );
+      return this.fail(thread, tagged('err', this.reject(malformed)), raises);
     }
     const refused = this.perform(run);
     watcher?.called(this.request, refused);
     if (refused !== null) {
       this.context.stats.countError(refused);
-      return this.fail(
-        thread,
-        errorTable(this.parts.dialectCommands.reworded(refused).message),
-        raises,
-      );
+      return this.fail(thread, errorTable(this.reject(refused)), raises);
     }
     return run.isWaiting ? this.answerLater(run, thread, raises) : this.answer(thread, raises);
+  }
+
+  /** Returns the error message of a command that was not run. */
+  private reject(refused: Refusal): string {
+    const error = this.parts.dialectCommands.reworded(refused);
+    // Invalid arguments leave the request unfinished.
+    this.request.bytes = this.args.bytes;
+    this.parts.clients.tracer?.scriptCalled(this.client, this.request, error.bytes);
+    return error.message;
   }
 
   /** Returns the reply of a command to the script. */

@@ -12,6 +12,9 @@ export function recordingIn(path: string) {
   return JSON.parse(Buffer.from(data, 'base64').toString()).report;
 }
 
+export const reportOf = (t, subject, options?) =>
+  recordingIn(subject.report(join(temporaryFolder(t), 'new/report.html'), options));
+
 /** Runs a runner in a copy of tests/fixtures/failing, and checks what its failed tests leave. */
 export function leavesReports(t: Test, cwd: string, program: string, ...args: string[]): void {
   const folder = join(temporaryFolder(t), 'reports');

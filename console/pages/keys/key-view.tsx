@@ -59,6 +59,11 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
         <h2>
           <Bytes of={name} max={MAX_TITLE_BYTES} />
         </h2>
+        {source.linkToHistory && (
+          <a class="tools" href={source.linkToHistory(db, name)}>
+            Show its events
+          </a>
+        )}
         {live && (
           <div class="tools">
             <IconButton icon="reload" label="Reload the key" onClick={reload} />

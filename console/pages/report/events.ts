@@ -1,7 +1,7 @@
 /** The events of a report, prepared for the timeline. */
 import { Decoder, Push, ReplyError, type ReplyValue } from '../../../protocol/reply-decoder.js';
 import { count, replyText, size } from '../../data/format.js';
-import type { CommandEvent } from '../../data/setup.js';
+import type { CommandEvent, MessageEvent } from '../../data/setup.js';
 import { arrayOfBytes, commandText, textOf } from '../../data/text.js';
 
 export function requestText({ cutBytes, words }: CommandEvent): string {
@@ -12,23 +12,21 @@ export interface ShownReply {
   readonly text: string;
   /** The same in one line. */
   readonly line: string;
-  readonly isError: boolean;
 }
 
-export function replyOf({ cutReplyBytes, reply }: CommandEvent): ShownReply {
+export function replyOf({ cutReplyBytes, reply }: CommandEvent | MessageEvent): ShownReply {
   const values = cutReplyBytes > 0 ? null : valuesIn(reply);
   if (values === null) {
     // Half a reply cannot be decoded, so its lines are shown without the headers of RESP.
     const lines = reply.split('\r\n').filter((line) => !/^[*$%~>=]\d*$/.test(line));
     const rest = cutReplyBytes > 0 ? `\n… and ${size(cutReplyBytes)} more` : '';
     const text = textOf(lines.join('\n'), true) + rest;
-    return { text, line: text.replaceAll('\n', ' '), isError: false };
+    return { text, line: text.replaceAll('\n', ' ') };
   }
-  if (values.length === 0) return { text: '(no reply)', line: '(no reply)', isError: false };
+  if (values.length === 0) return { text: '(no reply)', line: '(no reply)' };
   return {
     text: values.map((value) => replyText(value)).join('\n'),
     line: values.map(lineOf).join('  '),
-    isError: values[0] instanceof ReplyError,
   };
 }
 

@@ -7,15 +7,20 @@ import { RecordedKeys } from '../../connection/recorded-keys.js';
 import { counted, duration } from '../../data/format.js';
 import type { Report } from '../../data/setup.js';
 import { KeysPage } from '../keys/keys-page.js';
+import { Output } from './output.js';
+import { linkToEvents } from './rows.js';
 import { Timeline } from './timeline.js';
 
 const TABS = { timeline: 'Timeline', keys: 'Data at the end' };
 
 export function ReportPage({ report }: { report: Report }) {
-  const [wanted, ...route] = useRoute();
+  const [wanted = '', dbText, name, owner] = useRoute();
   const servers = useMemo(() => serversOf(report), []);
   const [server, setServer] = useState(report.keys[0]?.server ?? servers[0]);
-  const keys = useMemo(() => new RecordedKeys(report, server), [server]);
+  const keys = useMemo(() => {
+    const linkToHistory = (db: number, name: string) => linkToEvents({ db, name, server });
+    return Object.assign(new RecordedKeys(report, server), report.events && { linkToHistory });
+  }, [server]);
   const { endMs, events, failure, isClockManual, startMs, title } = report;
   useEffect(() => {
     document.title = `${title} · valkey-ts`;
@@ -28,10 +33,13 @@ export function ReportPage({ report }: { report: Report }) {
     events &&
       `${duration(Math.abs(endMs - startMs))}${isClockManual ? " on the test's clock" : ''}`,
   ];
-  const tab = wanted === 'keys' ? 'keys' : 'timeline';
+  const tabs = { ...TABS, ...(report.output && { output: 'Output' }) };
+  const tab = Object.hasOwn(tabs, wanted) ? wanted : 'timeline';
+  const db = Number(dbText) || 0;
+  const onlyKey = name === undefined ? null : { db, name, server: owner || undefined };
   return (
     <>
-      <TopBar tabs={<Tabs label="Pages" tabs={TABS} current={tab} />} />
+      <TopBar tabs={<Tabs label="Pages" tabs={tabs} current={tab} />} />
       <section class="verdict" aria-label="Result">
         <div>
           {failure !== null && <Badge tone="bad">failed</Badge>}
@@ -56,10 +64,14 @@ export function ReportPage({ report }: { report: Report }) {
         )}
       </section>
       {tab === 'keys' ? (
-        <KeysPage key={server} db={Number(route[0]) || 0} selected={route[1]} source={keys} />
+        <KeysPage key={server} db={db} selected={name} source={keys} />
       ) : (
         <main class="fill">
-          <Timeline report={report} onServer={setServer} />
+          {tab === 'output' ? (
+            <Output report={report} />
+          ) : (
+            <Timeline report={report} onlyKey={onlyKey} onServer={setServer} />
+          )}
         </main>
       )}
     </>

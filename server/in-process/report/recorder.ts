@@ -1,50 +1,52 @@
-/** Records what happens at a server, for its report: requests with their replies, expiries, faults and restarts. */
-import Denque from 'denque';
-import type { CommandEvent, NoteEvent } from '../../../console/data/setup.js';
+/** Records what happens at a server, for its report: requests with their replies, messages, expiries, faults and restarts. */
 import { SystemClock } from '../../../datatypes/clock.js';
 import type { KeyspaceObserver } from '../../../datatypes/keyspace/observer.js';
-import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import { passwordsIn } from '../../../protocol/passwords.js';
-import type { Request } from '../../../protocol/request.js';
+import type { Refusal } from '../../../protocol/refusals/refusal.js';
+import { Request } from '../../../protocol/request.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../../clients/state/client.js';
-import { type SecretArguments, secretArguments } from '../../command-table/redaction.js';
+import type { Tracer } from '../../clients/tracer.js';
+import { secretArguments } from '../../command-table/redaction.js';
 import type { CommandEntry } from '../../command-table/table.js';
 import { sentenceOf } from '../../context/rejections.js';
 import type { Server } from '../../server.js';
-import { MAX_PART_BYTES, ReplyTap } from './reply-tap.js';
+import { ErrorCounts } from './error-counts.js';
+import { EventLog, type Recorded } from './event-log.js';
+import {
+  type RecordedCommand,
+  shortened,
+  shortenedKeys,
+  shortenedReply,
+  shortenedRequest,
+} from './events.js';
+import { secretsOfRequest } from './known-secrets.js';
+import { ReplyTap } from './reply-tap.js';
+import { REDACTED } from './secrets.js';
 
-export const MAX_EVENTS = 10_000;
-export const REDACTED = '(redacted)';
 /** The name of `server.call` in a report. */
 export const TEST_CLIENT = 'test';
+export const MAX_PASSWORDS = 1000;
 
-type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
+type FindKeys = (request: Request, entry: CommandEntry | undefined) => Uint8Array[];
+type Command = Recorded<RecordedCommand>;
 
-export interface RecordedCommand extends Mutable<Omit<CommandEvent, 'node'>> {
-  /** The commands whose results are in the reply, such as `config|get`: for EXEC, those of its queue. */
-  readonly names: readonly string[];
-}
-
-export interface Recorded {
-  /** In real time, which orders the events of several servers whose clock stands still. */
-  readonly order: number;
-  readonly event: RecordedCommand | Omit<NoteEvent, 'node'>;
-}
-
-export class Recorder {
-  readonly events = new Denque<Recorded>();
-  dropped = 0;
+export class Recorder implements Tracer {
+  events = new EventLog();
+  errors = new ErrorCounts();
+  /** Those that requests have contained, also before a reset. */
+  readonly passwords = new Set<string>();
   startMs = 0;
   /** Set while the report reads the data, which may expire keys. */
   isPaused = false;
   private server: Server;
+  private readonly keysOf: FindKeys;
   private readonly realTime = new SystemClock({ keepsAlive: false });
   private readonly taps = new WeakMap<Client, ReplyTap>();
-  /** The event of the request that is running. */
-  private running: Recorded | null = null;
+  private latestOf = new WeakMap<Client, Command>();
 
-  constructor(server: Server) {
+  constructor(server: Server, keysOf: FindKeys) {
     this.server = server;
+    this.keysOf = keysOf;
     this.observe();
     this.clear();
   }
@@ -57,8 +59,9 @@ export class Recorder {
   }
 
   clear(): void {
-    this.events.clear();
-    this.dropped = 0;
+    this.events = new EventLog();
+    this.errors = new ErrorCounts();
+    this.latestOf = new WeakMap();
     this.startMs = this.nowMs;
   }
 
@@ -67,6 +70,7 @@ export class Recorder {
   }
 
   private observe(): void {
+    this.server.clients.tracer = this;
     const { keyspace, rejections } = this.server.context;
     rejections.listener = (one) => this.note(`${sentenceOf(one)}. ${one.remedy}.`);
     const observer = keyspace.observer;
@@ -83,72 +87,139 @@ export class Recorder {
    */
   note(text: string, db = 0, keys: readonly string[] = []): void {
     if (this.isPaused) return;
-    const isDuring =
-      this.server.clients.executing !== null && this.events.peekBack() === this.running;
-    const running = isDuring ? this.events.pop() : undefined;
-    const atMs = running?.event.atMs ?? this.nowMs;
-    this.add({ kind: 'note', atMs, text, db, keys }, running?.order);
-    if (running !== undefined) this.events.push(running);
-  }
-
-  private add(event: Recorded['event'], order = this.realTime.elapsedMs()): Recorded {
-    const recorded = { order, event };
-    this.events.push(recorded);
-    for (; this.events.length > MAX_EVENTS; this.dropped++) this.events.shift();
-    return recorded;
+    const { executing } = this.server.clients;
+    const running = executing && this.latestOf.get(executing);
+    const event = { kind: 'note', atMs: this.nowMs, text, db, keys } as const;
+    if (running && running === this.events.last)
+      this.events.addBeforeLast({ ...event, atMs: running.event.atMs });
+    else this.events.add(event, this.realTime.elapsedMs());
   }
 
   /** Call it before the request runs. */
-  command(
-    client: Client,
-    request: Request,
-    entry: CommandEntry | undefined,
-    keys: readonly Uint8Array[],
-  ): RecordedCommand {
-    const { id, identity, output, stats, transaction, transport } = client;
-    const ran = entry?.isExec ? (transaction?.queue ?? []) : [{ entry }];
-    const event: RecordedCommand = {
-      kind: 'command',
-      atMs: this.nowMs,
-      names: Array.from<{ entry: CommandEntry | undefined }, string>(
-        ran,
-        (one) => one.entry?.fullName ?? '',
-      ).filter(Boolean),
-      client: identity.name || (id === INTERNAL_CLIENT_ID ? TEST_CLIENT : `client ${id}`),
-      db: client.db.id,
-      ...wordsOf(request, entry && secretArguments(entry, request)),
-      keys: keys.slice(0, MAX_KEYS).map(shortened),
-      reply: '',
-      cutReplyBytes: 0,
-      fault: '',
-    };
-    this.running = this.add(event);
+  command(client: Client, request: Request, entry: CommandEntry | undefined): RecordedCommand {
+    const { stats, transaction, transport } = client;
+    const event = this.eventOf(client, request, entry, nameOf(client), this.nowMs);
+    if (entry?.isExec && transaction) {
+      const names = new Set(event.names);
+      for (const queued of transaction.queue) names.add(queued.entry.fullName);
+      event.names = [...names];
+      event.keys = [...new Set(shortenedKeys(this.queuedKeys(client)))];
+    }
+    this.latestOf.set(client, this.events.add(event, this.realTime.elapsedMs()));
     if (transport === null) return event;
     const tap = this.taps.get(client) ?? new ReplyTap(transport, stats.netOutputBytes);
     this.taps.set(client, tap);
-    const unsent =
-      this.server.clients.reply.pendingBytes + output.unsentBytes - transport.unsentBytes;
-    tap.expect(event, stats.netOutputBytes + unsent);
+    tap.expect(event, this.outputOffset(client));
     return event;
+  }
+
+  failed(client: Client, error: Refusal, request?: Request): void {
+    if (!this.latestOf.has(client)) return;
+    if (request === undefined && error.message.startsWith('ERR Protocol error'))
+      this.command(client, new Request(1), undefined).words = ['(malformed)'];
+    const latest = this.latestOf.get(client) as Command;
+    // `cluster.call` finds the node of a key by trying one.
+    if (client.id === INTERNAL_CLIENT_ID && error.code === 'MOVED') return;
+    if (request && latest.event.names[0] === 'exec' && !this.entryOf(request)?.isExec)
+      this.addCall(latest, client, request, error.bytes, 'EXEC');
+    else this.countError(latest, latest, shortened(error.bytes));
+  }
+
+  scriptCalled(client: Client, request: Request, reply: Uint8Array): void {
+    const caller = this.latestOf.get(client.origin);
+    if (caller !== undefined) this.addCall(caller, client, request, reply, 'script');
+  }
+
+  pushed(client: Client, message: Uint8Array): void {
+    if (this.isPaused || !this.taps.has(client)) return;
+    const receiver = { client: nameOf(client), db: client.db.id };
+    this.events.add(
+      { kind: 'message', atMs: this.nowMs, keys: [], ...receiver, ...shortenedReply(message) },
+      this.realTime.elapsedMs(),
+    );
+  }
+
+  writesPushes(client: Client, length: number): void {
+    this.taps.get(client)?.skip(this.outputOffset(client), length);
+  }
+
+  /** The bytes that have been written for a client, whether or not its transport has them yet. */
+  private outputOffset(client: Client): number {
+    const { reply, serving } = this.server.clients;
+    const inOwnBuffer = client.output.unsentBytes - (client.transport?.unsentBytes ?? 0);
+    return (
+      client.stats.netOutputBytes + inOwnBuffer + (client === serving ? reply.pendingBytes : 0)
+    );
+  }
+
+  private addCall(
+    caller: Command,
+    client: Client,
+    request: Request,
+    reply: Uint8Array,
+    origin: string,
+  ): void {
+    const event = this.eventOf(client, request, this.entryOf(request), origin, caller.event.atMs);
+    const call = this.events.addCall(caller, Object.assign(event, shortenedReply(reply)));
+    if (event.reply.startsWith('-')) this.countError(caller, call, event.reply);
+  }
+
+  /** @param failed - The request itself, or one of its calls. */
+  private countError(request: Command, failed: Command, reply: string): void {
+    const { event } = failed;
+    const name = event.names[0]?.replace('|', ' ').toUpperCase() ?? event.words[0] ?? '';
+    const origin = failed === request ? '' : event.client;
+    event.errorKey = this.errors.count(name, reply.slice(1).replace('\r\n', ''), origin);
+    const { count, isRoutine } = this.errors.groups.get(event.errorKey) ?? {};
+    if (isRoutine && count !== 1) return;
+    if (failed !== request) request.calls?.keepError(failed, event.keys, count === 1);
+    this.events.keepError(request, event.keys, count === 1);
+  }
+
+  private entryOf(request: Request): CommandEntry | undefined {
+    return request.argc === 0 ? undefined : this.server.commands.resolve(request);
+  }
+
+  private *queuedKeys({ transaction }: Client): Generator<Uint8Array> {
+    for (const { entry, request } of transaction?.queue ?? []) yield* this.keysOf(request, entry);
+  }
+
+  private eventOf(
+    { db }: Client,
+    request: Request,
+    entry: CommandEntry | undefined,
+    client: string,
+    atMs: number,
+  ): RecordedCommand {
+    const { cutBytes, words } = shortenedRequest(request);
+    this.hidePasswords(words, request, entry);
+    return {
+      kind: 'command',
+      atMs,
+      names: entry ? [entry.fullName] : [],
+      client,
+      db: db.id,
+      words,
+      cutBytes,
+      keys: shortenedKeys(this.keysOf(request, entry)),
+      reply: '',
+      cutReplyBytes: 0,
+      fault: '',
+      errorKey: null,
+    };
+  }
+
+  /** Also hides the arguments that MONITOR leaves out. */
+  private hidePasswords(words: string[], request: Request, entry: CommandEntry | undefined): void {
+    const [indexes, secret] = [passwordsIn(words), entry && secretArguments(entry, request)];
+    if (indexes.length === 0 && !secret) return;
+    for (const password of secretsOfRequest(words, indexes))
+      if (this.passwords.size < MAX_PASSWORDS) this.passwords.add(password);
+    for (const i of words.keys()) if (secret?.has(i)) words[i] = REDACTED;
+    for (const i of indexes) words[i] = REDACTED;
   }
 }
 
-const MAX_KEYS = 20;
-
-const shortened = (bytes: Uint8Array) => toLatin1(bytes, 0, Math.min(bytes.length, MAX_PART_BYTES));
-
-/** @param secret - The arguments that MONITOR leaves out. */
-function wordsOf(request: Request, secret: SecretArguments | null | undefined) {
-  const words: string[] = [];
-  let [room, cutBytes] = [MAX_PART_BYTES, 0];
-  for (let i = 0; i < request.argc; i++) {
-    const argument = request.argument(i);
-    const kept = Math.max(0, Math.min(room, argument.length));
-    if (room > 0) words.push(toLatin1(argument, 0, kept));
-    cutBytes += argument.length - kept;
-    room -= kept + 1;
-  }
-  const passwords = new Set(passwordsIn(words));
-  for (const i of words.keys()) if (passwords.has(i) || secret?.has(i)) words[i] = REDACTED;
-  return { words, cutBytes };
+function nameOf({ id, identity }: Client): string {
+  return identity.name || (id === INTERNAL_CLIENT_ID ? TEST_CLIENT : `client ${id}`);
 }

@@ -1,16 +1,22 @@
 /** The contents of a report: the events and the data of any number of servers, within fixed limits. */
-import type { RecordedKey, Report, ReportEvent } from '../../../console/data/setup.js';
+import type { RecordedKey, Report } from '../../../console/data/setup.js';
 import { countVisibleKeys } from '../../../datatypes/keyspace/slot-keys.js';
 import type { Server } from '../../server.js';
+import type { StartupPlan } from '../../startup/plan.js';
 import { bytesOf, DataReader, MAX_DATA_BYTES, type RunCommand } from './data.js';
-import { MAX_EVENTS, type Recorded, type Recorder, TEST_CLIENT } from './recorder.js';
-import { withoutSecrets } from './secrets.js';
+import { ErrorCounts } from './error-counts.js';
+import { MAX_EVENTS, type Recorded, sizeOf } from './event-log.js';
+import { exportEvents, exportKey, type Source, type SourcedEvent } from './export.js';
+import { secretsOfServer } from './known-secrets.js';
+import { MAX_PASSWORDS, type Recorder, TEST_CLIENT } from './recorder.js';
+import type { Redactor } from './redactor.js';
 
 /** @internal */
 export interface Reported {
   /** Empty for a single server. */
   readonly node: string;
   readonly engine: Server;
+  readonly plan: StartupPlan;
   /** Null if commands are not recorded. */
   readonly recorder: Recorder | null;
   /** Null for a server whose data is not wanted, such as a replica in a cluster. */
@@ -19,10 +25,10 @@ export interface Reported {
 
 /** It keeps no reference to a server, so one that was added can be freed. @internal */
 export class Recording {
-  private readonly events = new FairShare<{ order: number; event: ReportEvent }>(
-    MAX_EVENTS,
-    () => 1,
-  );
+  /** The passwords of the servers, and those that clients have sent. */
+  readonly passwords = new Set<string>();
+  private readonly events = new FairShare<SourcedEvent>(MAX_EVENTS, sizeOf);
+  private readonly errors = new ErrorCounts();
   private readonly keys = new FairShare<RecordedKey>(MAX_DATA_BYTES, bytesOf);
   private eventCount = 0;
   private keyCount = 0;
@@ -37,46 +43,62 @@ export class Recording {
   add(server: string, nodes: readonly Reported[]): void {
     const recorders = nodes.flatMap(({ recorder }) => recorder ?? []);
     const origin = server === '' ? {} : { server };
-    const all = nodes
-      .flatMap(({ node, recorder }) =>
-        (recorder?.events.toArray() ?? []).map((one) => ({ ...one, node })),
-      )
-      .filter(({ event, node }) => node === '' || !isRouting(event))
-      .sort((a, b) => a.order - b.order);
-    const latest = all.slice(-MAX_EVENTS).map(({ event, node, order }) => ({
-      order,
-      event: {
-        ...(event.kind === 'command' ? withoutSecrets(event) : event),
-        ...origin,
-        node: `${server} ${node}`.trim(),
-      },
-    }));
-    this.events.add(latest.toReversed());
-    this.eventCount += recorders.reduce((sum, one) => sum + one.dropped, all.length);
+    for (const { engine, plan } of nodes)
+      for (const secret of secretsOfServer(engine.context.config, plan)) this.passwords.add(secret);
+    const events = nodes.map(({ node, recorder }) => {
+      const source = { ...origin, node: `${server} ${node}`.trim() };
+      return recorder === null ? [] : this.addEvents(recorder, source, node !== '');
+    });
     this.hasRecorder ||= recorders.length > 0;
     this.times = {
       startMs: recorders[0]?.startMs ?? 0,
       endMs: recorders[0]?.nowMs ?? 0,
       isClockManual: nodes[0]?.engine.context.clock.isMovedByHand === true,
     };
+    const ranked = events.flatMap((list) => [...list.entries()]).sort(([a], [b]) => a - b);
     const { keys, total } = dataOf(
       nodes,
-      latest.map(({ event }) => event),
+      ranked.flatMap(([, one]) => [one, ...(one.calls?.byImportance ?? [])]),
     );
     this.keys.add(keys.map((key) => ({ ...key, ...origin })));
     this.keyCount += total;
+  }
+
+  /** @returns The events, the most useful first. */
+  private addEvents(recorder: Recorder, source: Source, isNode: boolean): SourcedEvent[] {
+    for (const [key, group] of recorder.errors.groups) this.errors.add(key, group);
+    for (const password of recorder.passwords)
+      if (this.passwords.size < MAX_PASSWORDS) this.passwords.add(password);
+    const all = recorder.events.byImportance.map((one) => ({ ...one, source }));
+    const isHidden = ({ event }: Recorded) => isNode && isRouting(event);
+    let hidden = 0;
+    for (const one of all.toSorted((a, b) => a.index - b.index)) {
+      one.index -= hidden;
+      if (isHidden(one)) hidden++;
+    }
+    const shown = all.filter((one) => !isHidden(one));
+    this.events.add(shown);
+    this.eventCount += recorder.events.count - hidden;
+    return shown;
   }
 
   get droppedEvents(): number {
     return this.eventCount - this.events.items.length;
   }
 
-  get contents(): Omit<Report, 'title' | 'failure'> {
-    const events = this.events.items.reverse().sort((a, b) => a.order - b.order);
-    const keys = this.keys.items;
+  contents(redactor: Redactor): Omit<Report, 'title' | 'failure' | 'output'> {
+    const { groups } = this.errors;
+    const keys = this.keys.items.map((key) => exportKey(key, redactor));
     return {
       ...this.times,
-      events: this.hasRecorder ? events.map(({ event }) => event) : null,
+      events: this.hasRecorder
+        ? exportEvents(this.events.items, [...groups.keys()], redactor)
+        : null,
+      errors: [...groups.values()].map((group) => ({
+        ...group,
+        command: redactor.bytes(group.command),
+        text: redactor.bytes(group.text),
+      })),
       droppedEvents: this.droppedEvents,
       keys,
       droppedKeys: this.keyCount - keys.length,
@@ -124,10 +146,13 @@ function isRouting(event: Recorded['event']): boolean {
   );
 }
 
-/** The keys of the latest events come first, so that they are there if the room is not enough for all. */
+/** Events may name millions of keys that no longer exist. */
+const MAX_TRIED_KEYS = 50_000;
+
+/** The keys of these events come first, so that they are there if the room is not enough for all. */
 function dataOf(
   servers: readonly Reported[],
-  events: readonly ReportEvent[],
+  events: readonly Recorded[],
 ): { keys: RecordedKey[]; total: number } {
   const reader = new DataReader();
   const readable = servers.flatMap(({ run, ...server }) =>
@@ -136,11 +161,16 @@ function dataOf(
   const pause = (isPaused: boolean) => {
     for (const { recorder } of servers) if (recorder !== null) recorder.isPaused = isPaused;
   };
+  const tried = new Set<string>();
   let total = 0;
   pause(true);
   try {
-    for (const { db, keys } of events.toReversed()) {
-      for (const key of keys) for (const { run } of readable) reader.add(run, db, key);
+    for (const { event } of events) {
+      for (const key of event.keys) {
+        if (tried.size >= MAX_TRIED_KEYS || tried.has(`${event.db} ${key}`)) continue;
+        tried.add(`${event.db} ${key}`);
+        for (const { run } of readable) reader.add(run, event.db, key);
+      }
     }
     for (const { engine, run } of readable) {
       for (const database of engine.context.keyspace.databases) {

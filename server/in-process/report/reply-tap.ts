@@ -20,7 +20,7 @@ export class ReplyTap {
   private offset: number;
   private current: ReplyHolder | null = null;
   /** Requests whose replies have not begun to pass, the oldest first. */
-  private readonly waiting: { readonly start: number; readonly holder: ReplyHolder }[] = [];
+  private readonly waiting: { readonly start: number; readonly holder: ReplyHolder | null }[] = [];
   private passed = 0;
   /** The methods of a transport call each other: only the outer call counts. */
   private isInside = false;
@@ -47,10 +47,17 @@ export class ReplyTap {
   }
 
   /** Assigns the bytes that are sent from the offset `start` on to `holder`, until the next request. */
-  expect(holder: ReplyHolder, start: number): void {
+  expect(holder: ReplyHolder | null, start: number): void {
     // The request before has had no reply, as under CLIENT REPLY OFF.
     if (this.waiting.at(-1)?.start === start) this.waiting.pop();
     this.waiting.push({ start, holder });
+  }
+
+  /** Assigns these bytes to no request. The reply to a blocked one may follow them. */
+  skip(start: number, length: number): void {
+    const holder = this.waiting.at(-1)?.holder ?? this.current;
+    this.expect(null, start);
+    this.expect(holder, start + length);
   }
 
   private inside<T>(work: () => T): T {

@@ -1,11 +1,14 @@
 /** Writes the report of a test: the console's page, with a recording in place of a connection. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import type { Report } from '../../../console/data/setup.js';
 import { A_STRING, check, checkOptions } from '../../../protocol/checks.js';
 import { withOwnErrors } from '../../../protocol/own-error.js';
 import { Page } from '../../http/page.js';
+import { secretsOfEnvironment } from './known-secrets.js';
 import { Recording, type Reported } from './recording.js';
+import { Redactor } from './redactor.js';
 import { withoutEchoedPasswords } from './secrets.js';
 
 export interface ReportOptions {
@@ -32,10 +35,21 @@ export function writeReport(
 }
 
 /** Returns the absolute path. @internal */
-export function writeRecording(path: string, recording: Recording, options: ReportOptions): string {
+export function writeRecording(
+  path: string,
+  recording: Recording,
+  options: ReportOptions,
+  output: Report['output'] = null,
+): string {
   const { error, title = 'Report' } = options;
-  const failure = error === undefined ? null : failureText(error);
-  const report: Report = { title, failure, ...recording.contents };
+  const redactor = new Redactor([...recording.passwords, ...secretsOfEnvironment(process.env)]);
+  const clean = (text: string) => withoutEchoedPasswords(redactor.text(plainText(text)));
+  const report: Report = {
+    title,
+    failure: error === undefined ? null : clean(failureText(error)).trim(),
+    output: output?.text ? { ...output, text: clean(output.text) } : null,
+    ...recording.contents(redactor),
+  };
   withOwnErrors(() => {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, new Page().saved({ report }));
@@ -45,9 +59,12 @@ export function writeRecording(path: string, recording: Recording, options: Repo
 
 const MAX_FAILURE_LENGTH = 20_000;
 
-/** Runners colour their messages for a terminal. */
 function failureText(error: unknown): string {
   const { message = error } = Object(error) as { message?: unknown };
-  const text = String(message).replace(/\p{Cc}\[[\d;]*m/gu, '');
-  return withoutEchoedPasswords(text.trim().slice(0, MAX_FAILURE_LENGTH));
+  return String(message).slice(0, MAX_FAILURE_LENGTH);
+}
+
+/** Runners write for a terminal, with colors and progress lines. */
+function plainText(text: string): string {
+  return stripVTControlCharacters(text).replace(/\r\n?/g, '\n');
 }

@@ -1,22 +1,21 @@
 /** Takes passwords out of recorded replies: a report is passed around, and kept by CI. */
 
-import type { CommandEvent } from '../../../console/data/setup.js';
 import { isPasswordRule, passwordsIn } from '../../../protocol/passwords.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
-import { REDACTED, type RecordedCommand } from './recorder.js';
 
+export const REDACTED = '(redacted)';
 const REDACTED_BULK = `$${REDACTED.length}\r\n${REDACTED}\r\n`;
 
-export function withoutSecrets({ names, ...event }: RecordedCommand): Omit<CommandEvent, 'node'> {
+/** @param names - The commands whose results are in the reply. */
+export function withoutSecrets(recorded: string, names: readonly string[]): string {
   const ran = (pattern: RegExp) => names.some((name) => pattern.test(name));
-  if (ran(/^acl\|genpass$/) && /^[$*]\d/.test(event.reply))
-    return { ...event, reply: REDACTED_BULK };
-  let reply = withoutEchoedPasswords(event.reply);
+  if (ran(/^acl\|genpass$/) && /^[$*]\d/.test(recorded)) return REDACTED_BULK;
+  let reply = withoutEchoedPasswords(recorded);
   if (ran(/^(config|sentinel)\|/)) reply = withoutSettings(reply);
   // The hashes of passwords, of which the last may be cut.
   if (ran(/^acl\|/))
     reply = reply.replace(/[\da-f]{64}|[\da-f]+$/g, (hash) => '*'.repeat(hash.length));
-  return { ...event, reply };
+  return reply;
 }
 
 const REFUSED_RULE = /(Error in ACL \w+ modifier|in acl selector starting at) '(.*)'(?=: |\.)/g;

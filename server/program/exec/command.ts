@@ -5,6 +5,7 @@ import spawn from 'cross-spawn';
 import { startTimer } from '../../../datatypes/true-timers.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import type { Interrupts } from './interrupts.js';
+import type { OutputRelay } from './output-relay.js';
 import { PROGRAMS } from './programs.js';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;
@@ -28,6 +29,7 @@ export function runCommand(
   [file, ...args]: readonly [string, ...string[]],
   env: NodeJS.ProcessEnv,
   interrupts: Interrupts,
+  output: OutputRelay | null,
   tell: (text: string) => void,
 ): RunningCommand {
   const isInTerminal = [0, 1, 2].some(isatty);
@@ -52,10 +54,11 @@ export function runCommand(
       process.on(signal, () => hasReachedCommand(signal) || child?.kill(signal));
     }
     try {
-      child = spawn(file, args, { env, stdio: 'inherit' });
+      child = spawn(file, args, { env, stdio: output?.stdio ?? 'inherit' });
     } catch (error) {
       return fail(error);
     }
+    output?.start(child);
     child.on('error', (error) =>
       child?.pid === undefined || codeOf(error) === 'ENOENT' ? fail(error) : undefined,
     );

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { FatalConfigError } from '../../config/file.js';
-import { tell } from '../../in-process/report/failures.js';
+import { reportFolder, tell } from '../../in-process/report/failures.js';
 import { NAMING_PARAMETERS } from '../../project/data-directory.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
 import { addressKey } from '../../redirect/address.js';
@@ -23,6 +23,7 @@ import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
 import { Interrupts } from './interrupts.js';
 import { listenPlanFor, type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
+import { OutputRelay } from './output-relay.js';
 import { RunServers } from './run-servers.js';
 import { checkIsolation, needsEngine, setupOf } from './setup.js';
 import { checkAddresses } from './sockets.js';
@@ -57,13 +58,14 @@ export async function exec(given: readonly string[]): Promise<void> {
     const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
     const env = environmentFor(served[0] as ServedPorts, routes, run, tell);
     const interrupts = new Interrupts();
-    const command = runCommand(args.command, env, interrupts, tell);
-    stopCommand = command.stop;
+    const output = reportFolder() === '' ? null : new OutputRelay(run);
+    const command = runCommand(args.command, env, interrupts, output, tell);
+    stopCommand = () => command.stop().then(() => output?.finish());
     const servers = first ?? (await startEngines());
     servers.serve(routes);
     early.admit();
     void command.result.then(async (result) =>
-      process.exit(await servers.finish(result, routes, interrupts)),
+      process.exit(await servers.finish(result, routes, interrupts, output)),
     );
   } catch (error) {
     const { message } = error as Error;

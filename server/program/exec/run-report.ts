@@ -4,6 +4,7 @@ import { reportFailure } from '../../in-process/report/failures.js';
 import { Recording, type Reported } from '../../in-process/report/recording.js';
 import { writeRecording } from '../../in-process/report/report.js';
 import type { ValkeyServer } from '../../index.js';
+import type { OutputTail } from './output-tail.js';
 import type { RunningServer } from './servers.js';
 
 export class RunReport {
@@ -34,13 +35,13 @@ export class RunReport {
   }
 
   /** Throws nothing. @param program - The command without its arguments, which may include a password. */
-  write(program: string, failure: string): void {
+  write(program: string, failure: string, output: OutputTail | undefined): void {
     const { recording } = this;
     for (const number of this.workers.keys()) this.endWorker(number);
     for (const [i, { deployment }] of this.running.entries())
       this.add(this.hadWorkers ? 'shared' : '', i, () => deployment.reported());
     reportFailure(
-      { report: (path, options) => writeRecording(path, recording, options) },
+      { report: (path, options) => writeRecording(path, recording, options, output?.contents) },
       { title: `exec ${basename(program)}`, error: failure },
     );
     if (recording.droppedEvents > 0)

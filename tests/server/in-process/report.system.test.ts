@@ -6,11 +6,8 @@ import t from 'tap';
 import { Redis as InProcessRedis } from 'valkey-ts/ioredis';
 import { kept, startCluster, startServer } from '../../helpers/library.js';
 import { temporaryFolder } from '../../helpers/program.js';
-import { recordingIn } from '../../helpers/reports.js';
+import { recordingIn, reportOf } from '../../helpers/reports.js';
 import { untilReply } from '../../helpers/until.js';
-
-const reportOf = (t, subject, options?) =>
-  recordingIn(subject.report(join(temporaryFolder(t), 'new/report.html'), options));
 
 /** Each event as a line, without the handshakes of clients. */
 const linesOf = ({ events, startMs }) =>

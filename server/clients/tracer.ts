@@ -1,0 +1,20 @@
+/** Observes what a client's requests and replies alone do not show. Only the recorder of reports sets one. */
+import type { Refusal } from '../../protocol/refusals/refusal.js';
+import type { Request } from '../../protocol/request.js';
+import type { Client } from './state/client.js';
+
+/** Arguments are valid only during the call. @internal */
+export interface Tracer {
+  /**
+   * The client's latest request has an error, of the kind that INFO errorstats counts.
+   *
+   * @param request - The command that has failed, if it is known. It may be one that EXEC runs.
+   */
+  failed(client: Client, error: Refusal, request?: Request): void;
+  /** @param client - The script's own, whose `origin` is the caller. @param reply - In RESP. */
+  scriptCalled(client: Client, request: Request, reply: Uint8Array): void;
+  /** The client gets a push message, though perhaps only after the reply to its running command. */
+  pushed(client: Client, message: Uint8Array): void;
+  /** The next `length` bytes of the client's output are push messages. */
+  writesPushes(client: Client, length: number): void;
+}

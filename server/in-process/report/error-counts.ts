@@ -1,0 +1,38 @@
+/** Groups and counts error replies, including those whose events are dropped. */
+import type { ErrorGroup } from '../../../console/data/setup.js';
+import { withoutEchoedPasswords } from './secrets.js';
+
+const MAX_GROUPS = 100;
+const MAX_COMMAND_BYTES = 50;
+const MAX_TEXT_BYTES = 500;
+const OTHERS = { command: '', text: 'Errors of other kinds', origin: '', isRoutine: false };
+
+/** What differs between errors with the same cause: quoted arguments, and numbers other than a script's line. */
+const VARYING = /with args beginning with:.*|\B'[^']*'\B(?!.* script: )|(?<!user_\w+:)\b\d+\b/g;
+/** Clients provoke these to load a script, to follow a slot, to create a group, or to detect a feature. */
+const ROUTINE =
+  /^\S+ (NOSCRIPT|MOVED|ASK|REDIRECT) |^XGROUP CREATE BUSYGROUP |^CLIENT ERR unknown subcommand '(setinfo|maint_notifications)'/i;
+
+export class ErrorCounts {
+  /** In the order of their first occurrence. */
+  readonly groups = new Map<string, ErrorGroup>();
+
+  /** @returns The key of its group. */
+  count(name: string, message: string, origin: string): string {
+    const command = name.slice(0, MAX_COMMAND_BYTES);
+    const text = withoutEchoedPasswords(message).slice(0, MAX_TEXT_BYTES);
+    const isRoutine = ROUTINE.test(`${command} ${text}`);
+    const key = `${isRoutine} ${origin} ${command} ${text.replace(VARYING, '')}`;
+    return this.add(key, { command, text, origin, isRoutine, count: 1 });
+  }
+
+  /** @returns The key under which it is counted. */
+  add(wanted: string, group: ErrorGroup): string {
+    const { groups } = this;
+    const fits = groups.has(wanted) || groups.size < MAX_GROUPS / (group.isRoutine ? 2 : 1);
+    const key = fits ? wanted : '';
+    const earlier = groups.get(key) ?? { ...(fits ? group : OTHERS), count: 0 };
+    groups.set(key, { ...earlier, count: earlier.count + group.count });
+    return key;
+  }
+}

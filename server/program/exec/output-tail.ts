@@ -1,0 +1,35 @@
+/** The end of what a command has written to its two streams. */
+import Denque from 'denque';
+
+const MAX_BYTES = 256 * 1024;
+
+export class OutputTail {
+  /** Byte strings of whole lines, so that the other stream cannot split a line, nor a secret in it. */
+  private readonly parts = new Denque<string>();
+  private readonly unfinished = new Map<string, string>();
+  private keptBytes = 0;
+  private totalBytes = 0;
+
+  add(stream: string, chunk: Buffer): void {
+    this.totalBytes += chunk.length;
+    const end = chunk.lastIndexOf('\n') + 1;
+    const earlier = this.unfinished.get(stream) ?? '';
+    const rest = (end > 0 ? '' : earlier) + chunk.toString('latin1', end);
+    this.unfinished.set(stream, rest.length > 2 * MAX_BYTES ? rest.slice(-MAX_BYTES) : rest);
+    if (end === 0) return;
+    this.parts.push(earlier + chunk.toString('latin1', 0, end));
+    this.keptBytes += earlier.length + end;
+    while (this.keptBytes - (this.parts.peekFront()?.length ?? 0) >= MAX_BYTES)
+      this.keptBytes -= this.parts.shift()?.length ?? 0;
+  }
+
+  /** A truncated text begins with a whole line, or well after the cut, which may have split a secret. */
+  get contents(): { text: string; cutBytes: number } {
+    const all = [...this.parts.toArray(), ...this.unfinished.values()].join('').slice(-MAX_BYTES);
+    const kept = all.length < this.totalBytes ? all.replace(/^[^\n]{0,16384}\n?/, '') : all;
+    return {
+      text: Buffer.from(kept, 'latin1').toString(),
+      cutBytes: this.totalBytes - kept.length,
+    };
+  }
+}
