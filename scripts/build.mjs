@@ -7,9 +7,11 @@
 //
 // For tests and benchmarks, each source is also compiled on its own: compile.mjs.
 import { compile } from './compile.mjs';
+import { shrinkEmbedded } from './embedded.mjs';
 import { bundleLibrary } from './library.mjs';
 import { bundleProgram } from './program.mjs';
 import { copyTypes } from './types.mjs';
 
 await Promise.all([compile(), bundleProgram(), bundleLibrary()]);
+shrinkEmbedded();
 copyTypes();

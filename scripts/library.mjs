@@ -7,6 +7,8 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, sep } from 'node:path';
 import { bundleChunks } from './chunks.mjs';
+import { bundleConsole } from './console.mjs';
+import { writeEmbedded } from './embedded.mjs';
 import { COMMON_JS, OPTIONS } from './options.mjs';
 import { writeLicenses } from './program.mjs';
 import { isCurrent, writeStamp } from './stamp.mjs';
@@ -40,11 +42,9 @@ const NEEDS_A_PEER = /^server\/testing\/ioredis/;
 /** The sources whose classes users meet. */
 const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
 
-/**
- * The library reads files beside it: its chunks and the console. In a user's bundle they are
- * missing, so this runs before anything else.
- */
-const REFUSE_BUNDLING = "require('./unbundled.cjs');\n";
+/** See server/testing/loading/loader.ts. */
+const LOADER = "require('./loader.cjs')";
+const REJECT_BUNDLING = `${LOADER}.rejectBundling();\n`;
 /** jest hands a test's mocks of Node's modules to every file that it loads. */
 const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !process.versions.bun) {
   const usual = require;
@@ -52,26 +52,6 @@ const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !pro
 }\n`;
 /** For the files that all test files of a thread share. */
 const COPY_BUILT_INS = "require = require('./built-ins.cjs').withoutTestDoubles(require);\n";
-const UNBUNDLED = `'use strict';
-if (typeof __filename !== 'string' || !__filename.endsWith('unbundled.cjs')) {
-  throw new Error(
-    'valkey-ts cannot be bundled, because it reads its own files. Mark it as external: ' +
-      "esbuild takes --external:valkey-ts, other bundlers 'valkey-ts' and 'valkey-ts/*' in their option external or externals.",
-  );
-}
-`;
-
-/**
- * Tools that deploy only the files in use, such as Next's standalone output, find the library's files in this form. They
- * recognize code by `require.resolve`, and other files by `readFileSync`. Nothing calls the function.
- */
-function listOfFiles(chunks) {
-  const calls = ['engine.cjs', 'built-ins.cjs', ...Object.values(chunks)].map(
-    (file) => `  require.resolve('./${file}'),\n`,
-  );
-  const page = "require('node:path').join(__dirname, '../bundle/console.html')";
-  return `exports.files = () => [\n${calls.join('')}  require('node:fs').readFileSync(${page}),\n];\n`;
-}
 
 const write = (name, text) => writeFileSync(`${FOLDER}/${name}`, text);
 /** The name of a module's small file in dist/package. */
@@ -93,13 +73,14 @@ export async function bundleLibrary() {
     build({
       ...commonJs,
       entryPoints: [
-        ...['bun', 'ioredis', 'jest', 'mocha', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
+        ...['bun', 'jest', 'mocha', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
         { in: 'server/testing/vitest-globals.ts', out: 'vitest' },
       ],
-      banner: { js: `'use strict';\n${REFUSE_BUNDLING}${BYPASS_MOCKS}` },
+      banner: { js: `'use strict';\n${REJECT_BUNDLING}${BYPASS_MOCKS}` },
       external: ['bun:test'],
       plugins,
     }),
+    build({ ...commonJs, entryPoints: [`${ENTRIES.ioredis}.ts`], banner: {}, plugins }),
     // vitest has no CommonJS.
     build({
       ...OPTIONS,
@@ -113,8 +94,7 @@ export async function bundleLibrary() {
     build({
       ...commonJs,
       entryPoints: [`${ENTRIES.module}.ts`],
-      // This entry reads no files, and so may be bundled, if the bundle can require what is built into Node.
-      banner: { js: `'use strict';\ntry { require('node:util'); } catch { ${REFUSE_BUNDLING}}` },
+      banner: { js: "'use strict';" },
     }),
   ]);
   const modules = [...shared].sort();
@@ -128,14 +108,30 @@ export async function bundleLibrary() {
     },
   );
   const loaders = await bundleLoaders(build, commonJs, core.define);
-  writeLicenses(FOLDER, [...core.sources, ...STAND_IN_SOURCES]);
-  write('unbundled.cjs', UNBUNDLED + listOfFiles(core.files));
+  const sources = [...core.sources, ...STAND_IN_SOURCES, ...(await embed(build, core.files))];
+  writeLicenses(FOLDER, sources);
+  preferBuiltinModules('module.cjs');
   writeModules(core.files, modules);
   wrapDropIns();
   writeReexports();
   const inputs = [...entries, ...loaders].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
-  writeStamp(FOLDER, [...inputs, ...core.sources, ...STAND_IN_SOURCES, ...tools]);
+  writeStamp(FOLDER, [...inputs, ...sources, ...tools]);
+}
+
+/** Returns the further sources. Outside a user's bundle, the library reads the program's copy of the console. */
+async function embed(build, chunks) {
+  const sources = await bundleConsole(build, `${FOLDER}/console.html`);
+  const loaders = ['built-ins', 'drop-in', 'engine', 'library'].map((name) => `${name}.cjs`);
+  writeEmbedded(FOLDER, [...loaders, ...Object.values(chunks), 'console.html']);
+  rmSync(`${FOLDER}/console.html`);
+  return [...sources, 'scripts/embedded.mjs'];
+}
+
+/** For a file that users' bundlers include as code: an ES module bundle may have no `require` for Node's own modules. */
+function preferBuiltinModules(name) {
+  const text = readFileSync(`${FOLDER}/${name}`, 'utf8');
+  write(name, text.replace(/require\(("node:\w+")\)/g, '(process.getBuiltinModule?.($1) ?? $&)'));
 }
 
 /** The small files that run before the library is loaded. The preset needs the address guard without the engine. */
@@ -147,13 +143,15 @@ function bundleLoaders(build, options, define) {
       ...options,
       entryPoints,
       banner: {
-        js: `'use strict';\n${REFUSE_BUNDLING}${BYPASS_MOCKS}${first}${COMMON_JS.banner.js}`,
+        js: `'use strict';\n${BYPASS_MOCKS}${first}${COMMON_JS.banner.js}`,
       },
       define: { ...define, LIBRARY_NAME: JSON.stringify(`valkey-ts ${version}`) },
       external: ['./*.cjs', '@jest/globals'],
     });
   return Promise.all([
-    bundle(['built-ins', 'drop-in', 'library', 'register'].map(loader)),
+    build({ ...options, entryPoints: [loader('loader')], banner: {}, external: ['./*.cjs'] }),
+    bundle(['built-ins', 'drop-in', 'library'].map(loader)),
+    bundle([loader('register')], REJECT_BUNDLING),
     bundle([loader('engine'), 'server/redirect/preload.ts'], COPY_BUILT_INS),
   ]);
 }
@@ -206,24 +204,23 @@ function writeModules(files, modules) {
     );
     write(
       `${fileOf(source)}.cjs`,
-      `'use strict';\nconst all = require('./library.cjs').library()['${source}.ts'];\n${names.join('')}`,
+      `'use strict';\nconst all = ${LOADER}.load('./library.cjs').library()['${source}.ts'];\n${names.join('')}`,
     );
   }
 }
 
 /** Writes each drop-in from the code for ioredis: see server/testing/loading/drop-in.ts. */
 function wrapDropIns() {
-  const body = readFileSync(`${FOLDER}/ioredis.cjs`, 'utf8').replaceAll(
-    'require("ioredis")',
-    'ioredis',
-  );
+  const body = readFileSync(`${FOLDER}/ioredis.cjs`, 'utf8')
+    .replaceAll('require("ioredis")', 'ioredis')
+    .replaceAll('require("node:', 'builtIn("node:');
   for (const [name, oldest] of Object.entries(DROP_INS)) {
-    const before = `const { actualClient, asClass } = require('./drop-in.cjs');
-const ioredis = actualClient('${name}', ${oldest});\n`;
+    const before = `const { actualClient, asClass, builtIn, namedClient } = ${LOADER}.load('./drop-in.cjs');
+const ioredis = ${LOADER}.isEmbedded() ? namedClient('${name}', require('${name}')) : actualClient('${name}', ${oldest});\n`;
     // Node reads the last line for the names that `import` finds here, and nothing runs it.
     const after = `module.exports = asClass(module.exports);
 0 && (module.exports = { ...require('${name}') });\n`;
-    write(`${name}.cjs`, `${REFUSE_BUNDLING}${before}${body}${after}`);
+    write(`${name}.cjs`, `${before}${body}${after}`);
   }
 }
 

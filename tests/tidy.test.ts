@@ -422,6 +422,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'server/testing/described-servers.ts',
     'server/testing/loading/engine.ts',
     'server/testing/loading/library.ts',
+    'server/testing/loading/loader.ts',
     'server/testing/loading/register.ts',
     'server/testing/server-in-use.ts',
   ]);

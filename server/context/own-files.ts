@@ -9,6 +9,13 @@ import { isTestDouble } from '../../datatypes/test-doubles.js';
 import { MissingFile } from '../../protocol/misuse.js';
 import { codeOf } from '../../protocol/thrown.js';
 
+/** What the library's `require` also has in a user's bundle, where the files are missing. @internal */
+export interface OwnRequire {
+  readEmbedded(name: string): Buffer;
+}
+
+const embedded = (typeof require === 'function' ? require : {}) as Partial<OwnRequire>;
+
 /** A test may replace this function later, or have replaced it already. */
 const readFileSync = isTestDouble(fs.readFileSync) ? readByDescriptor : fs.readFileSync;
 
@@ -45,6 +52,7 @@ export const PROGRAM_NAME = NAME_ARGUMENTS[0]?.slice(NAME_OPTION.length) ?? PROG
 /** @throws {MissingFile} When the file cannot be read. */
 export function readOwnFile(name: string): Buffer {
   try {
+    if (embedded.readEmbedded) return embedded.readEmbedded(name);
     if (!IS_EXECUTABLE) return readFileSync(ownPath(name));
     // This is no copy, and must not be written to.
     return Buffer.from(

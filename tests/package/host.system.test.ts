@@ -258,13 +258,13 @@ for (const format of ['cjs', 'esm'] as const) {
         });
         return stdout + stderr;
       };
-      const advice = /^Error: valkey-ts cannot be bundled.*--external:valkey-ts/m;
-      for (const entry of ['', '/ioredis', '/jest', '/mocha', '/node-test']) {
+      const advice = /^Error: valkey-ts cannot be bundled.*--external:valkey-ts/ms;
+      for (const entry of ['/register', '/jest', '/mocha', '/node-test']) {
         t.matchStrict(outputOf(`import 'valkey-ts${entry}';`), advice, entry);
       }
       const module =
         "import * as all from 'valkey-ts/module'; console.log(typeof all.defineModule);";
-      t.matchStrict(outputOf(module), format === 'cjs' ? /^function\n$/ : advice);
+      t.equal(outputOf(module), 'function\n');
       const helper = `import { createServer } from 'valkey-ts';
       createServer({ listen: false }).then((server) => server.call('PING')).then(console.log).then(process.exit);`;
       t.equal(outputOf(helper, ['valkey-ts']), 'PONG\n');

@@ -21,6 +21,15 @@ export function actualClient(name: string, oldest: number): Exports {
   const actual = requireActual(
     join(require.resolve(`${name}/package.json`), '..', main),
   ) as Exports;
+  return namedClient(name, actual);
+}
+
+/** @throws {Error} When a bundler's alias has led back to the drop-in, whose exports are still empty. */
+export function namedClient(name: string, actual: Exports): Exports {
+  if (typeof (actual.Redis ?? actual) !== 'function')
+    throw new Error(
+      `valkey-ts/${name} needs the real ${name}. Import it by name, without an alias`,
+    );
   // ioredis before 5.2.5 does not export `Redis` by name.
   return actual.Redis ? actual : { ...actual, Redis: actual };
 }
@@ -45,3 +54,6 @@ export function asClass(exports: Exports): object {
   }
   return Redis;
 }
+
+/** Gives one of Node's modules, without jest's mocks. A user's bundler does not see this `require`. */
+export const builtIn = (name: string): unknown => require(name);

@@ -1,0 +1,55 @@
+/**
+ * Loads the package's files for its entry points. A user's bundler sees only this file and `embedded.cjs`, which has compressed
+ * copies of the others. So it has nothing to resolve at runtime, and its transformations do not reach the engine.
+ *
+ * Bundlers rewrite `__filename`, `module.filename` and `module.require`, and warn of a `require` with a variable. An ES
+ * module bundle may have no `require` for Node's own modules. This file must do without all of them.
+ */
+import { type EmbeddedFiles, embeddedRequire } from './embedded-require.js';
+
+const ownProperty = (name: string): unknown => Reflect.get(module, name);
+const IS_BUNDLED = !/[\\/]loader\.cjs$/.test(`${ownProperty('filename')}`);
+
+const HOW_TO_EXCLUDE = `Keep it out of the bundle:
+  esbuild    --external:valkey-ts
+  bun build  --external valkey-ts
+  webpack    externalsType: 'node-commonjs', externals: /^valkey-ts/
+  Vite       ssr: { external: ['valkey-ts'] }
+  Next.js    serverExternalPackages: ['valkey-ts']`;
+
+let loadEmbedded: ((file: string) => unknown) | undefined;
+
+export function load(file: string): unknown {
+  try {
+    if (!IS_BUNDLED && !loadEmbedded)
+      return (ownProperty('require') as NodeJS.Require).call(module, file);
+  } catch (error) {
+    // Tools that deploy only the files in use, such as Next's standalone output, see what a bundler sees.
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== 'MODULE_NOT_FOUND' || !message.includes(`'${file}'`)) throw error;
+  }
+  loadEmbedded ??= embeddedRequire(require('./embedded.cjs') as EmbeddedFiles, nodeRequire());
+  return loadEmbedded(file);
+}
+
+/** Whether `load` has used the copies. */
+export const isEmbedded = (): boolean => loadEmbedded !== undefined;
+
+/** For the entry points that a test runner or a child process must load as files. */
+export function rejectBundling(): void {
+  if (IS_BUNDLED)
+    throw new Error(
+      `valkey-ts cannot be bundled with its preset or runner hooks. ${HOW_TO_EXCLUDE}`,
+    );
+}
+
+function nodeRequire(): NodeJS.Require {
+  try {
+    const { createRequire } = process.getBuiltinModule?.('node:module') ?? require('node:module');
+    return createRequire(process.execPath);
+  } catch (cause) {
+    const problem =
+      'valkey-ts cannot be bundled as an ES module before Node 20.16 and 22.3, nor for a browser or an edge runtime';
+    throw new Error(`${problem}. ${HOW_TO_EXCLUDE}`, { cause });
+  }
+}
