@@ -37,10 +37,7 @@ export const isEmbedded = (): boolean => loadEmbedded !== undefined;
 
 /** For the entry points that a test runner or a child process must load as files. */
 export function rejectBundling(): void {
-  if (IS_BUNDLED)
-    throw new Error(
-      `valkey-ts cannot be bundled with its preset or runner hooks. ${HOW_TO_EXCLUDE}`,
-    );
+  if (IS_BUNDLED) fail('with its preset or runner hooks');
 }
 
 function nodeRequire(): NodeJS.Require {
@@ -48,8 +45,16 @@ function nodeRequire(): NodeJS.Require {
     const { createRequire } = process.getBuiltinModule?.('node:module') ?? require('node:module');
     return createRequire(process.execPath);
   } catch (cause) {
-    const problem =
-      'valkey-ts cannot be bundled as an ES module before Node 20.16 and 22.3, nor for a browser or an edge runtime';
-    throw new Error(`${problem}. ${HOW_TO_EXCLUDE}`, { cause });
+    return fail(
+      'as an ES module before Node 20.16 and 22.3, nor for a browser or an edge runtime',
+      { cause },
+    );
   }
+}
+
+function fail(when: string, options?: ErrorOptions): never {
+  const error = new Error(`valkey-ts cannot be bundled ${when}. ${HOW_TO_EXCLUDE}`, options);
+  // Node prints an uncaught error after its source line. A minified one overflows a pipe, and the message is lost.
+  globalThis.process?.stderr?.write(`${error}\n`);
+  throw error;
 }
