@@ -2,22 +2,23 @@
 
 import { AbstractConnector, type RedisOptions, SentinelConnector } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
-import { isPlainObject } from '../../protocol/checks.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
-import type { PlainData } from '../in-process/plain-values.js';
 import type { ValkeyServer } from '../index.js';
 import { type Address, DEFAULT_PORT } from '../redirect/address.js';
 import { refusalOf } from '../redirect/address-guard.js';
+import { checkEvents, enableEvents, type MockData, plainDataOf } from './ioredis-mock.js';
 import { isOwnSentinel, type PendingRoute, routeTo } from './server-in-use.js';
 
-/** The ioredis options, plus `server` and `data`. */
+/** The ioredis options, plus `server` and those of ioredis-mock. */
 export interface InProcessOptions extends RedisOptions {
   /**
    * The server to connect to. Default: the server at the client's address, then the `useServer` server, then a new one.
    */
   readonly server?: ValkeyServer;
   /** Plain values that are loaded into the database `db`, under `keyPrefix`, when the client is created: see `server.load`. */
-  readonly data?: PlainData;
+  readonly data?: MockData;
+  /** Letters of `notify-keyspace-events`, which are enabled whenever this client sends a command. */
+  readonly notifyKeyspaceEvents?: string;
 }
 
 type Connector = NonNullable<RedisOptions['Connector']>;
@@ -46,13 +47,14 @@ function connectedOptions(given: InProcessOptions): RedisOptions {
   // Like ioredis, this also reads inherited properties.
   for (const name in given) options[name] = given[name as keyof InProcessOptions];
   const { server, data, ...rest } = options as InProcessOptions;
+  checkEvents(rest.notifyKeyspaceEvents ?? '');
   // The options may be those of another client, which already contain a connector: then use its server.
   const { inProcessServer } = (rest.Connector ?? {}) as { inProcessServer?: ValkeyServer };
   return { ...rest, Connector: connectorTo(server ?? inProcessServer, data) };
 }
 
 /** Returns a class for the option `Connector`. ioredis creates one instance for each client. */
-function connectorTo(server: ValkeyServer | undefined, data: PlainData | undefined): Connector {
+function connectorTo(server: ValkeyServer | undefined, data: MockData | undefined): Connector {
   let unloadedData = data;
   return class extends EngineConnector {
     static readonly inProcessServer = server;
@@ -73,7 +75,7 @@ class EngineConnector extends AbstractConnector {
   /** The connector of ioredis, once the option `sentinels` has named a Sentinel of this process. */
   private bySentinel: SentinelConnector | null = null;
 
-  constructor(options: RedisOptions, given: ValkeyServer | undefined, data: PlainData | undefined) {
+  constructor(options: RedisOptions, given: ValkeyServer | undefined, data: MockData | undefined) {
     super(options.disconnectTimeout ?? DISCONNECT_TIMEOUT_MS);
     this.options = options;
     this.given = given;
@@ -118,9 +120,22 @@ class EngineConnector extends AbstractConnector {
         if (!this.connecting) return reject(new Error('Connection is closed.'));
         const { ready, route } = this.findRoute();
         this.stream = new EngineSocket(this.address, route, ready) as unknown as Stream;
+        this.keepEventsEnabled(this.stream, route);
         resolve(this.stream);
       });
     });
+  }
+
+  /** The client may outlive a reset, which restores the server's settings. */
+  private keepEventsEnabled(stream: Stream, route: PendingRoute['route']): void {
+    const { notifyKeyspaceEvents: letters } = this.options as InProcessOptions;
+    if (!letters) return;
+    const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
+    stream.write = (...args: unknown[]) => {
+      const server = route()?.server;
+      if (server !== undefined) enableEvents(server, letters);
+      return write(...args);
+    };
   }
 
   private findRoute(): PendingRoute {
@@ -134,20 +149,14 @@ class EngineConnector extends AbstractConnector {
     return path ? { host: path, port: 0 } : { host, port };
   }
 
-  private async load(data: PlainData): Promise<void> {
+  private async load(data: MockData): Promise<void> {
     const { ready, route } = this.findRoute();
     await ready;
     const server = route()?.server;
     if (server === undefined) throw refusalOf(this.address);
     const { db = 0, keyPrefix } = this.options;
-    server.load(keyPrefix ? withPrefix(data, keyPrefix) : data, { db });
+    server.load(plainDataOf(data, keyPrefix || ''), { db });
   }
-}
-
-/** Puts the keys under `prefix`. Data that is no plain object stays as it is, for `load` to refuse. */
-function withPrefix(data: PlainData, prefix: string): PlainData {
-  if (!isPlainObject(data)) return data;
-  return Object.fromEntries(Object.entries(data).map(([key, value]) => [prefix + key, value]));
 }
 
 const DISCONNECT_TIMEOUT_MS = 2000;

@@ -4,7 +4,7 @@ import { mock } from 'node:test';
 import { Redis as IORedis, type RedisOptions } from 'ioredis';
 import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
-import { Redis, setServer, unsetServer } from 'valkey-ts/ioredis';
+import { Cluster, Redis, setServer, unsetServer } from 'valkey-ts/ioredis';
 import { kept, startServer } from '../../helpers/library.js';
 
 t.test('Redis connects to the server in its options', async (t) => {
@@ -64,6 +64,53 @@ t.test('the option data is loaded under keyPrefix, as in ioredis-mock', async (t
   t.equal(await redis.get('visits'), '41');
   t.strictSame(server.dump(), { 'shop:visits': '41' });
   redis.disconnect();
+});
+
+t.test('the option data takes the forms of ioredis-mock', async (t) => {
+  const { server } = await startServer(t);
+  const data = {
+    board: new Map([
+      ['ada', { score: 2, value: 'ada' }],
+      ['bob', { score: '-inf', value: 'bob' }],
+    ]),
+    log: [['1-0', ['a', 1, 'a', true]]],
+    'stream:log:1-0': { polled: false },
+    user: { isAdmin: false, born: new Date(0), name: null },
+    flags: new Set([true]),
+    isOn: true,
+    gone: null,
+  };
+  const redis = kept(t, new Redis({ server, data }));
+  t.strictSame(await redis.xrange('log', '-', '+'), [['1-0', ['a', '1', 'a', 'true']]]);
+  await redis.del('log');
+  t.strictSame(server.dump(), {
+    board: new Map([
+      ['bob', -Infinity],
+      ['ada', 2],
+    ]),
+    user: { isAdmin: 'false', born: `${new Date(0)}` },
+    flags: new Set(['true']),
+    isOn: 'true',
+  });
+  for (const bad of [new Map([['a', { score: 'x' }]]), { nested: {} }, [['1-0', ['odd']]]]) {
+    const client = kept(t, new Redis({ server, data: { bad } })).on('error', () => {});
+    await t.rejects(client.ping(), /Cannot load key bad/);
+  }
+});
+
+t.test('notifyKeyspaceEvents adds to the setting, also after a reset', async (t) => {
+  const { server } = await startServer(t, { config: { 'notify-keyspace-events': 'Ex' } });
+  const writer = kept(t, new Redis({ server, notifyKeyspaceEvents: 'gK' }));
+  const listener = kept(t, writer.duplicate());
+  await Promise.all([writer.ping(), listener.subscribe('__keyspace@0__:k')]);
+  server.reset();
+  const heard = once(listener, 'message');
+  await writer.pipeline().set('k', 1).del('k').exec();
+  t.equal((await server.call('CONFIG', 'GET', 'notify-keyspace-events'))[1], 'gxKE');
+  t.strictSame(await heard, ['__keyspace@0__:k', 'del']);
+  t.throws(() => new Redis({ notifyKeyspaceEvents: 'yes' }), /letters of notify-keyspace-events/);
+  for (const redisOptions of [{ data: { k: 1 } }, { notifyKeyspaceEvents: 'gK' }])
+    t.throws(() => new Cluster([], { lazyConnect: true, redisOptions }), /to useCluster/);
 });
 
 t.test('clients of one address share data, clients of different addresses do not', async (t) => {
