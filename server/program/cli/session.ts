@@ -13,7 +13,7 @@ const SUBSCRIPTION = /^([ps]?)(un)?subscribe$/;
 const REDIRECTION = /^(MOVED|ASK) (\d+) (.*):(\d+)$/;
 const MAX_REDIRECTIONS = 100;
 const COMMAND_HELP =
-  'Type a command, or press Tab to complete its name. COMMAND DOCS name describes one. "quit" exits.\n';
+  'Type a command, or press Tab to complete its name. "help set" describes a command, and "help @string" a group. "quit" exits.\n';
 
 /** What the server remembers of a connection. */
 class ConnectionState {
@@ -103,7 +103,8 @@ export class CliSession {
       .slice(0, 4)
       .map((word) => (typeof word === 'string' ? word.slice(0, 32).toLowerCase() : '-'));
     const [name = ''] = head;
-    if (name === 'help' || name === '?') return void (await print(COMMAND_HELP));
+    if (name === 'help' || name === '?')
+      return void (await print(await this.help(request.slice(1).join(' '))));
     if (/^p?sync$/.test(name))
       throw new Error('valkey-ts cli does not support SYNC and PSYNC. Use --rdb.');
     if (!this.isConnected) await this.reconnect();
@@ -117,6 +118,19 @@ export class CliSession {
       await this.track(head, reply);
       while (this.state.isMonitoring) await this.printReply();
       await this.pause();
+    }
+  }
+
+  private async help(topic: string): Promise<string> {
+    if (topic === '') return COMMAND_HELP;
+    // Here, the request would be queued, or its reply would be mixed with messages.
+    const isBusy = this.isSubscribed || this.state.transaction !== null;
+    const session = isBusy ? new CliSession(this.options, this.address) : this;
+    try {
+      if (!session.isConnected) await session.reconnect();
+      return await (await import('./help.js')).helpOn(topic, session.connection);
+    } finally {
+      if (isBusy) session.disconnect();
     }
   }
 

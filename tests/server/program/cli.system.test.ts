@@ -29,6 +29,27 @@ t.test('the names of the client, and a configuration file named cli', async (t) 
     });
 });
 
+t.test('help answers from COMMAND DOCS, and leaves a transaction alone', async (t) => {
+  const { port } = await startServing(t);
+  const run = (line, input?) => runClient(t, cli(`-p ${port} ${line}`), input);
+  t.matchStrict(await run('help set'), {
+    code: 0,
+    stdout:
+      /^\n {2}SET key value \[NX .*\n {2}summary: \w.*\n {2}since: 1.0.0\n {2}group: string\n\n$/,
+  });
+  for (const [lines, stdout] of Object.entries({
+    '? @STRING': /^\n {2}APPEND key value\n(?!.*(HSET|group:)).* MGET key \.\.\.\n/s,
+    'help config': /CONFIG GET .*CONFIG SET /s,
+    'help no such': /^The server has no such command.* @string/,
+    'multi\nhelp client id\nincr n\nexec': /^OK\n\n {2}CLIENT ID\n.*\nQUEUED\n1\n$/s,
+  }))
+    t.matchStrict(await run('-3', lines), { stdout }, lines);
+  t.matchStrict(await run('-2', 'acl setuser default -command\nhelp set\nping'), {
+    stdout: /^OK\nPONG\n$/,
+    stderr: /COMMAND DOCS, which failed: NOPERM/,
+  });
+});
+
 t.test('errors and warnings say what is wrong', async (t) => {
   const { port } = await startServing(t);
   for (const [line, code, stderr] of [
