@@ -9,6 +9,7 @@ import { PROJECT_FILE } from '../../project/project-file.js';
 import { ComposeProject, DEFAULT_NAMES } from './compose-project.js';
 import { MAX_BYTES } from './files.js';
 import { candidatesIn, commandsFor } from './next-steps.js';
+import { groupNotes } from './notes.js';
 import { translate } from './translate.js';
 
 /**
@@ -33,18 +34,18 @@ export async function init(args: readonly string[]): Promise<number> {
     .showHelpAfterError('Usage: valkey-ts init [--env-file FILE] [FILE ...]')
     .parse([...args], { from: 'user' });
   try {
-    await writeProjectFile(program.args, program.opts().envFile);
-    return 0;
+    return await writeProjectFile(program.args, program.opts().envFile);
   } catch (error) {
     process.stderr.write(`valkey-ts: ${(error as Error).message}\n`);
     return 1;
   }
 }
 
+/** @returns The exit code. */
 async function writeProjectFile(
   given: readonly string[],
   envFiles: string[] | undefined,
-): Promise<void> {
+): Promise<number> {
   if (existsSync(PROJECT_FILE))
     throw new Error(`${PROJECT_FILE} already exists. Move or delete it first`);
   const input = given.includes('-') ? await readInput() : undefined;
@@ -54,20 +55,20 @@ async function writeProjectFile(
     .map((path) => relative('.', path).replace(/^-$/, 'standard input'))
     .join(', ');
   printSection(`Found in ${files}:`, found);
-  printSection('Not translated, or changed:', notes);
+  printSection('Not translated, or changed:', groupNotes(notes));
   const { program, test } = commandsFor('.', found.length > 0);
   if (found.length === 0) {
+    const reason = files
+      ? `Found no Redis or Valkey server in ${files}`
+      : `This directory has no ${DEFAULT_NAMES.join(' or ')}`;
+    process.stderr.write(`valkey-ts: ${reason}\n`);
     const others = (await candidatesIn('.')).filter((path) => !project.files.has(resolve(path)));
     printSection(
       'Other files have a server. To read one, run:',
       others.map((path) => `${program} init ${quote([path])}`),
     );
     printSection('For one server with the default settings, exec needs no file:', [test]);
-    throw new Error(
-      files
-        ? `Found no Redis or Valkey server in ${files}`
-        : `Found none of ${DEFAULT_NAMES.join(', ')}`,
-    );
+    return 1;
   }
   writeFileSync(PROJECT_FILE, json, { flag: 'wx' });
   printSection(`Wrote ${PROJECT_FILE}. Stop those containers, and run:`, [test]);
@@ -76,6 +77,7 @@ async function writeProjectFile(
       `valkey-ts: warning: a password was copied from ${origin}. If it is secret, do not commit ${PROJECT_FILE}\n`,
     );
   }
+  return 0;
 }
 
 async function readInput(): Promise<string> {

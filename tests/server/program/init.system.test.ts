@@ -57,7 +57,7 @@ t.test('init writes nothing after an error, and never overwrites', async (t) => 
   });
   const fails = async (args: string[], stderr: RegExp) =>
     t.matchStrict(await run([...INIT, ...args]), { code: 1, stderr });
-  await fails([], /Found none of compose.yaml/);
+  await fails([], /has no compose.yaml/);
   await fails(['db.yml', 'gone.yml'], /gone.yml: no such file/);
   await fails(['empty.yml'], /no Redis or Valkey server in empty.yml/);
   await fails(['--shards', '3'], /unknown option/);
@@ -139,12 +139,28 @@ t.test('without a server at the root, init names the files that have one', async
     '.devcontainer/compose.yaml',
     '.github/workflows/ci.yml',
   ];
-  for (const reason of [/Found none of/, /Found no Redis/]) {
+  for (const reason of [/has no compose.yaml/, /Found no Redis/]) {
     const result = await run(INIT);
     t.strictSame(result.stdout.match(/(?<=valkey-ts init ).*/g), expected);
     t.matchStrict(result, { code: 1, stdout: /exec needs no file/, stderr: reason });
     write('compose.yaml', { services: { db: { image: 'postgres' } } });
   }
+});
+
+t.test('init ends with its advice, and groups notes that are alike', async (t) => {
+  const { run, write } = project(t);
+  t.matchStrict((await run(['sh', '-c', '"$@" 2>&1', 'sh', ...INIT])).stdout, /exec -- COMMAND\n$/);
+  const node = (port) => ({
+    image: 'redis',
+    command: `redis-server /etc/${port}.conf --port ${port}`,
+  });
+  write('compose.yaml', { services: { a: node(7001), b: node(7002), c: node(7003) } });
+  const notes = (await run(INIT)).stdout.match(/(?<=changed:\n).*(?=\nWrote)/s)[0];
+  t.matchStrict(
+    notes,
+    /^ {2}a, b, c: \/etc\/7001.conf \(also \/etc\/7002.conf, \/etc\/7003.conf\) was not found/,
+  );
+  t.matchStrict(notes, /^.*\n {2}a, b, c: port 7001 \(also 7002, 7003\) is not published.*$/);
 });
 
 t.test("init suggests the project's package manager and test script", async (t) => {
