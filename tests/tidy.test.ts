@@ -481,6 +481,7 @@ const FILE_USERS = {
   ],
   'checks of arguments, and files that a server never writes': [
     'server/config/parameters/composite.ts',
+    'server/program/exec/missing-programs.ts',
     'server/program/exec/split-arguments.ts',
     'server/program/switches.ts',
     'server/sentinel/service.ts',

@@ -22,8 +22,8 @@ export function announceToExec({
   return listener.onRebound;
 }
 
-/** After a failed startup, says if `exec` holds the port. `exec` repeats that, because scripts often discard the log. */
-export function explainTakenPort({ context: { config, log } }: Server): void {
+/** After a failed startup, has `exec` say if it holds the port. Scripts often discard the server's log. */
+export function explainTakenPort({ context: { config } }: Server): void {
   const { listening, ports, run }: Partial<Routes> = JSON.parse(
     process.env[ROUTES_VARIABLE] || '{}',
   );
@@ -31,9 +31,13 @@ export function explainTakenPort({ context: { config, log } }: Server): void {
   for (const port of [config.values.port, config.values.tlsPort].filter(Boolean)) {
     const isListed = listening?.includes(`localhost:${port}`);
     if (!isListed && !ports?.some(({ to }) => to === port)) continue;
-    const remedy = isListed ? 'pass --no-listen to exec' : 'choose a port other than $REDIS_PORT';
-    const text = `valkey-ts exec holds port ${port}, so the command cannot start a server there. Use the running server, or ${remedy}`;
-    log.warning(text);
+    const names = Object.keys(process.env).filter((name) => process.env[name] === `${port}`);
+    const variables = names.length > 0 ? ` ($${names.sort().join(', $')})` : '';
+    const remedies = ['Use the running server', 'choose another port'];
+    if (isListed) remedies.push('pass --no-listen to exec');
+    else if (listening === undefined)
+      remedies.push('pass --listen to exec, which then does not set its port variables');
+    const text = `exec holds port ${port}${variables}, so the command cannot start a server there. ${remedies.join(', or ')}`;
     appendEvent(run, { kind: 'warning', text });
   }
 }

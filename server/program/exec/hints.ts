@@ -7,17 +7,15 @@ import type { SocketTransport } from '../../network/socket-transport.js';
 import { REPEATED_FAILURES } from '../../redirect/failed-connections.js';
 import type { Routes } from '../../redirect/routes.js';
 import { type RunEvent, readEvents } from '../../redirect/run-directory.js';
+import { missingPrograms } from './missing-programs.js';
 
 type Tell = (text: string) => void;
 
 /** A client may retry forever, so failures are also reported while the command runs. */
 const CHECK_INTERVAL_MS = 5000;
 const MAX_NAMED_ADDRESSES = 10;
-/** The exit codes of a shell that cannot start a program. Higher ones stand for signals. */
-const NOT_EXECUTABLE = 126;
+/** The exit code of a shell that cannot find a program. Higher ones stand for signals. */
 const NOT_FOUND = 127;
-const PROGRAMS_HINT =
-  'if the command cannot find redis-server, redis-cli or their valkey- names, add --programs';
 const PASSWORD_HINT =
   'a login was rejected. If it should work, pass --requirepass with that password, or set "config": {"requirepass": ...} or "users" in valkey-ts.config.json';
 const SHARED_HINT =
@@ -29,13 +27,16 @@ export class Hints {
   private readonly tell: Tell;
   private readonly toldAddresses = new Set<string>();
   private hasToldOfLogin = false;
+  private hasToldWarning = false;
   private hadClient = false;
 
   constructor(run: string, tell: Tell) {
     this.tell = tell;
     let earlier: string[] = [];
     const check = () => {
-      const failing = unreachableIn(readEvents(run));
+      const events = readEvents(run);
+      this.tellWarning(events);
+      const failing = unreachableIn(events);
       this.tellUnreachable(failing.filter((address) => earlier.includes(address)));
       earlier = failing;
     };
@@ -68,22 +69,36 @@ export class Hints {
   }
 
   /** Call it when the command has exited with `code`. */
-  finish(events: readonly RunEvent[], { hasPrograms, listening }: Routes, code: number): void {
+  finish(
+    events: readonly RunEvent[],
+    { hasPrograms, listening }: Routes,
+    command: readonly string[],
+    code: number,
+  ): void {
     this.tellUnreachable(unreachableIn(events));
-    const warning = events.find((event) => event.kind === 'warning');
-    if (warning !== undefined) this.tell(warning.text);
+    this.tellWarning(events);
     const wasUsed =
       this.hadClient ||
       this.clients.length > 0 ||
       events.some(({ kind }) => kind === 'server-started');
-    const mayMissProgram = code === NOT_FOUND || (code > 0 && code < NOT_EXECUTABLE && !wasUsed);
-    if (mayMissProgram && !hasPrograms) this.tell(PROGRAMS_HINT);
-    if (wasUsed || code === NOT_FOUND || code === NOT_EXECUTABLE) return;
+    const mayMissProgram = code === NOT_FOUND || (code > 0 && code < NOT_FOUND && !wasUsed);
+    const missing = mayMissProgram && !hasPrograms ? missingPrograms(command) : [];
+    if (missing.length > 0)
+      this.tell(`PATH has no ${missing.join(' or ')}. If the command needs that, add --programs`);
+    // A command that fails has its own message, and may not have come as far as connecting.
+    if (wasUsed || code !== 0 || this.hasToldWarning || this.toldAddresses.size > 0) return;
     this.tell(
       listening === undefined
         ? 'no client connected. If the command ignores REDIS_URL, use --listen, and list addresses other than localhost:6379 in valkey-ts.config.json'
         : `no client connected to ${listOf(listening) || 'the servers, which have no local address'}. List the addresses that the command uses in valkey-ts.config.json`,
     );
+  }
+
+  private tellWarning(events: readonly RunEvent[]): void {
+    const warning = events.find((event) => event.kind === 'warning');
+    if (warning === undefined || this.hasToldWarning) return;
+    this.hasToldWarning = true;
+    this.tell(warning.text);
   }
 
   private tellUnreachable(addresses: readonly string[]): void {

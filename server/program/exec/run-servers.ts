@@ -122,7 +122,7 @@ export class RunServers {
     // The last messages are worth waiting for, as nobody needs the servers anymore.
     this.stopBuffering();
     const events = readEvents(this.run);
-    if (hasStarted) hints.finish(events, routes, code);
+    if (hasStarted) hints.finish(events, routes, args.command, code);
     if (this.workerCount?.() === 0) tell(NO_WORKERS);
     const summary = this.summary.finish(events);
     const isRejected = args.failsOnRejections && summary !== '';

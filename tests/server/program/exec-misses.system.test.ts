@@ -72,6 +72,21 @@ t.test('a run without a client says so', async (t) => {
   );
 });
 
+t.test('a command that fails before it connects gets only a hint with evidence', async (t) => {
+  const { cwd, run } = project(t, {
+    'package.json': { scripts: { test: 'jest', 'test:db': 'sh db.sh' } },
+    'db.sh': `\${SERVER:-redis-server}`,
+  });
+  for (const [script, hints] of Object.entries({
+    'exit 1': null,
+    'npm test': null,
+    'npm run test:db': ['PATH has no redis-server. If the command needs that, add --programs'],
+  })) {
+    const { stderr } = await run(exec('--', '/bin/sh', '-c', script), { PATH: cwd });
+    t.strictSame(stderr.match(/(?<=valkey-ts: ).*/g), hints, script);
+  }
+});
+
 t.test('rejected logins get one hint, without the password', async (t) => {
   const { run } = project(t);
   for (const request of ['6379 AUTH secret', '6379 HELLO 3 AUTH app secret']) {

@@ -229,6 +229,7 @@ t.test('a server cannot take a port of exec, and the error says so', OWN, async 
   });
   t.matchStrict(await sh(exec('--programs'), 'redis-server --port $REDIS_PORT --daemonize yes'), {
     code: 1,
-    stderr: /exec holds port.*other than \$REDIS_PORT/,
+    stderr:
+      /^(?!(.*holds port){2})(?!.*no client).*holds port \d+ \(\$REDIS_PORT, \$VALKEY_PORT\).* --listen/s,
   });
 });
