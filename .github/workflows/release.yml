@@ -38,8 +38,29 @@ jobs:
           name: ${{ matrix.name }}
           path: release/
 
+  tarball:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "20"
+      - run: mkdir release && npm pack --pack-destination release
+      - name: It works in an empty project
+        run: |
+          mkdir "$RUNNER_TEMP/project" && cd "$RUNNER_TEMP/project"
+          npm init --yes
+          npm install "$GITHUB_WORKSPACE/release/valkey-ts-${GITHUB_REF_NAME#v}.tgz"
+          node --input-type=module -e "import { createServer } from 'valkey-ts'; await (await createServer()).close()"
+          node_modules/.bin/valkey-ts exec -- node_modules/.bin/valkey-ts cli eval 'return 6 * 7' 0 | grep -x 42
+      - uses: actions/upload-artifact@v4
+        with:
+          name: tarball
+          path: release/
+
   publish:
-    needs: executable
+    needs: [executable, tarball]
     runs-on: ubuntu-latest
     permissions:
       contents: write

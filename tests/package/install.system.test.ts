@@ -4,10 +4,20 @@ import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { parse } from 'yaml';
 import { read } from '../docs/pages.js';
 import { get } from '../helpers/http.js';
 import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
-import { emptyProject, offline, PNPM, pack, ROOT, run, USER_ENV } from '../helpers/packed.js';
+import {
+  emptyProject,
+  MANIFEST,
+  offline,
+  PNPM,
+  pack,
+  ROOT,
+  run,
+  USER_ENV,
+} from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { untilReply } from '../helpers/until.js';
 
@@ -57,11 +67,18 @@ const noGit = !existsSync(join(ROOT, '.git')) && 'this is no git repository';
 const skipGitVariant = FULL_RUN_ONLY.skip || skip || noGit;
 
 t.test(
-  'npm pack in a fresh clone, then npm install and npx',
+  "the release workflow's tarball from a fresh clone, then npm install and npx",
   { skip: skipGitVariant },
   async (t) => {
     const [clone, project] = [freshClone(t), emptyProject(t)];
-    const tarball = join(clone, run(clone, 'npm', 'pack', '--silent').trim());
+    const variables = [
+      `GITHUB_WORKSPACE=${clone}`,
+      `GITHUB_REF_NAME=v${MANIFEST.version}`,
+      `RUNNER_TEMP=${emptyProject(t)}`,
+    ];
+    for (const step of parse(read('.github/workflows/release.yml')).jobs.tarball.steps)
+      if (step.run) run(clone, 'env', ...variables, 'bash', '-ec', step.run);
+    const tarball = join(clone, `release/valkey-ts-${MANIFEST.version}.tgz`);
     t.matchStrict(
       run(project, 'npx', '--yes', `--package=${tarball}`, 'valkey-ts', '--version'),
       VERSION,
