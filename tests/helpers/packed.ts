@@ -33,7 +33,7 @@ export const USER_ENV = Object.fromEntries(
 export function run(cwd: string, program: string, ...args: string[]): string {
   try {
     const options = { cwd, env: USER_ENV, stdio: 'pipe', timeout: HANGS_AFTER_MS } as const;
-    return execFileSync(program, args, options).toString();
+    return execFileSync(program, args, { ...options, maxBuffer: 16 * 2 ** 20 }).toString();
   } catch (error) {
     throw new Error(
       `${error.message}\n${error.stdout}\nIt ended with ${error.signal ?? error.status}`,
