@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 
@@ -122,7 +122,7 @@ t.test('the package works with current runners and clients', { skip }, async (t)
 
   await t.test('publint and attw find no errors', async (t) => {
     t.match(run(path, 'npx', 'publint', 'node_modules/valkey-ts'), /All good!/);
-    run(path, 'npx', 'attw', tarball);
+    if (IS_FULL_RUN) run(path, 'npx', 'attw', tarball);
   });
 
   await t.test('modules, CommonJS and TypeScript', async (t) => {
@@ -134,6 +134,7 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     writeFileSync(join(path, 'common.cts'), CONSUMER_IN_TYPESCRIPT);
     writeFileSync(join(path, 'tsconfig.json'), TYPESCRIPT_OPTIONS);
     t.equal(run(path, 'npx', 'tsc', '-p', '.'), '');
+    if (!IS_FULL_RUN) return;
     writeFileSync(join(path, 'older.ts'), CONSUMER_IN_TYPESCRIPT);
     writeFileSync(join(path, 'older.json'), OLDER_TYPESCRIPT_OPTIONS);
     t.equal(run(path, 'npx', 'tsc', '-p', 'older.json'), '');
@@ -152,7 +153,8 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     leavesReports(t, project, 'npx', 'jest', 'globals.test.js');
     leavesReports(t, project, 'npx', 'mocha', '--posix-exit-codes', 'mocha.cjs');
     leavesReports(t, project, 'npx', 'vitest', 'run', 'vitest.test.mjs');
-    leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
+    if (IS_FULL_RUN)
+      leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
   });
 
   for (const project of readdirSync(CONSUMERS).filter((name) => !ALREADY_RUN.includes(name))) {

@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { parse } from 'yaml';
 import { read } from '../docs/pages.js';
 import { get } from '../helpers/http.js';
-import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import {
   emptyProject,
   MANIFEST,
@@ -219,7 +219,9 @@ t.test("pnpm, and Yarn's Plug'n'Play", { skip: FULL_RUN_ONLY.skip || skip }, asy
 });
 
 t.test('A smoke test on the newest Node LTS', { skip: noNewestNode }, async (t) => {
-  const files = ['entries', 'host'].map((name) => `dist/tests/package/${name}.system.test.js`);
+  const files = (IS_FULL_RUN ? ['entries', 'host'] : ['entries']).map(
+    (name) => `dist/tests/package/${name}.system.test.js`,
+  );
   for (const file of [...files, 'dist/tests/server/in-process/restart.test.js']) {
     t.match(
       run(ROOT, 'env', 'TAP_TIMEOUT=600', newestNode, file),
