@@ -1,4 +1,4 @@
-/** The lines of DEBUG HELP, the same as Valkey's. */
+/** The lines of DEBUG HELP. */
 export const DEBUG_HELP: readonly string[] = [
   'AOF-FLUSH-SLEEP <microsec>',
   '    Wait this long before each write to the AOF.',
@@ -77,10 +77,16 @@ export const DEBUG_HELP: readonly string[] = [
   '    Crash as a segmentation fault does.',
   'SET-ACTIVE-EXPIRE <0|1>',
   '    With 0, an expired key is deleted only when a command meets it.',
+  'SET-DISABLE-DENY-SCRIPTS <0|1>',
+  '    With 1, scripts may call commands that have the flag noscript.',
   'SET-SKIP-CHECKSUM-VALIDATION <0|1>',
   '    With 1, load RDB files and RESTORE payloads whatever their checksums.',
   'SLEEP <seconds>',
   '    Block the server for this long, e.g. 0.5.',
+  'SLOTMIGRATION PREVENT-PAUSE <0|1>',
+  '    With 1, the source of a slot migration waits before it pauses writes.',
+  'SLOTMIGRATION PREVENT-FAILOVER <0|1>',
+  '    With 1, the target of a slot migration waits before it takes over the slots.',
   'PAUSE-CRON <0|1>',
   '    With 1, run no periodic tasks.',
   'REPLYBUFFER PEAK-RESET-TIME <NEVER||RESET|time>',

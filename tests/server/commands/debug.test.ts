@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
+import { SUBCOMMANDS } from '../../../server/commands/debug/commands.js';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
 import { BytesClient } from '../../helpers/bytes-client.js';
@@ -34,6 +35,13 @@ t.test('DEBUG refuses unknown subcommands and those that this server lacks', asy
     await refusalOf(call('DEBUG', 'segfault')),
     'ERR DEBUG SEGFAULT is not there in this server',
   );
+});
+
+t.test('DEBUG HELP lists exactly the subcommands that exist', async (t) => {
+  const { call } = await startServer(t, ALLOWED);
+  const [, ...lines] = await call('DEBUG', 'HELP');
+  const listed = lines.flatMap((line: string) => /^\S+/.exec(line)?.[0].toLowerCase() ?? []);
+  t.strictSame([...new Set(listed)].sort(), [...SUBCOMMANDS.keys()].sort());
 });
 
 t.test('DEBUG DIGEST and DIGEST-VALUE return the digests of Valkey', async (t) => {
