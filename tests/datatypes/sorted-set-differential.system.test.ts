@@ -75,12 +75,31 @@ function lexical(seed: number): Words[] {
   return script;
 }
 
+/** Members of up to 60 bytes that share two scores, and differ in one byte at any offset. */
+function tied(seed: number): Words[] {
+  const random = new Random(seed);
+  return Array.from({ length: 100 }, (): Words[] => {
+    const bytes = Buffer.alloc(4 + random.int(57), 'm');
+    bytes[random.int(bytes.length)] = random.int(256);
+    const member = bytes.toString('latin1');
+    return [
+      ['ZADD', 'z', `${random.int(2)}`, member],
+      ['ZRANK', 'z', member],
+    ];
+  }).flat();
+}
+
 for (const entries of ['128', '0']) {
   const first: Words = ['CONFIG', 'SET', 'zset-max-listpack-entries', entries];
   const form = entries === '0' ? 'large' : 'packed';
 
   t.test(`commands on ${form} sorted sets notify and propagate as Valkey does`, async (t) => {
     const both = await runOnBoth(t, [first, ...SCRIPT]);
+    if (both !== null) t.strictSame(both.ours, both.real);
+  });
+
+  t.test(`${form} sorted sets order long members with equal scores as Valkey does`, async (t) => {
+    const both = await runOnBoth(t, [first, ...tied(5), ['ZRANGE', 'z', '0', '-1']]);
     if (both !== null) t.strictSame(both.ours, both.real);
   });
 

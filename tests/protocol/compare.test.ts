@@ -3,6 +3,7 @@ import { viewOf, withView } from '../../protocol/bytes/byte-views.js';
 import {
   commonPrefixLength,
   compareBytes,
+  compareWords,
   equalBytes,
   equalWords,
   NATIVE_COMPARE_BYTES,
@@ -35,6 +36,7 @@ function wrongOffsets(a, aAt: number, b, bAt: number, length: number): number[] 
       Math.sign(compareBytes(a, aAt, a.length, b, bAt, b.length)) === order &&
       Math.sign(compareBytes(a, aAt, aAt + offset, b, bAt, b.length)) ===
         Math.sign(offset - length) &&
+      (length < 4 || compareWords(aView, aAt, bView, bAt, length, 0) === order * (offset + 1)) &&
       commonPrefixLength(a, aAt, b, bAt, length) === offset &&
       equalBytes(a, aAt, a.length, b, bAt, b.length) === (order === 0) &&
       equalWords(aView, aAt, bView, bAt, length) === (order === 0);
