@@ -1,4 +1,4 @@
-/** Splits a line into words: an inline request, a line of the configuration file, or one typed in the console. */
+/** Splits a line into words, and quotes words: the syntax of inline requests, configuration files and the AOF manifest. */
 
 /** White space between words. Within a word, vertical tab and form feed do not end it. */
 const BLANKS = new Set([32, 9, 10, 11, 12, 13]);
@@ -80,4 +80,28 @@ function readSingleQuoted(
     if (literal !== DROPPED_BYTE) word.push(literal);
   }
   return -1;
+}
+
+const NAMED: Readonly<Record<string, string>> = {
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '\x07': '\\a',
+  '\b': '\\b',
+  '"': '\\"',
+  '\\': '\\\\',
+};
+
+/** Puts a text of any bytes in double quotes, for `splitWords` to read. @internal */
+export function quoted(text: string): string {
+  const inside = text.replace(/[^ !#-[\]-~]/gs, (character) => {
+    const code = character.charCodeAt(0).toString(16).padStart(2, '0');
+    return NAMED[character] ?? `\\x${code}`;
+  });
+  return `"${inside}"`;
+}
+
+/** Quotes a word unless it is printable ASCII without quotes and backslashes. @internal */
+export function fileWord(word: string): string {
+  return /^[!#-&(-[\]-~]+$/.test(word) ? word : quoted(word);
 }

@@ -6,7 +6,7 @@
  * not deleted yet. Names are byte strings with one character per byte.
  */
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
-import { splitWords } from '../../protocol/split-words.js';
+import { fileWord, quoted, splitWords } from '../../protocol/split-words.js';
 
 const AofFileType = { base: 'b', history: 'h', increment: 'i' } as const;
 type AofFileType = (typeof AofFileType)[keyof typeof AofFileType];
@@ -216,26 +216,5 @@ function isFileType(letter: string): letter is AofFileType {
 }
 
 function lineOf({ name, sequence, type }: AofFile): string {
-  return `file ${quoted(name)} seq ${sequence} type ${type}\n`;
-}
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  '\\': '\\\\',
-  '"': '\\"',
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-  '\u0007': '\\a',
-  '\b': '\\b',
-};
-
-/** A name as it is written in a line: in quotes if necessary. */
-function quoted(name: string): string {
-  if (/^[!#-&(-[\]-~]+$/.test(name)) return name;
-  const escaped = name.replace(
-    /[^ !#-[\]-~]/g,
-    (character) =>
-      ESCAPES[character] ?? `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  );
-  return `"${escaped}"`;
+  return `file ${fileWord(name)} seq ${sequence} type ${type}\n`;
 }

@@ -3,8 +3,8 @@
  * database, its keys and its channels.
  */
 
+import { quoted } from '../../protocol/split-words.js';
 import type { CommandTable } from '../command-table/table.js';
-import { quoted } from '../config/parameters/quoting.js';
 import { CommandRights } from './command-rights.js';
 import { InvalidRule, RuleFault } from './invalid-rule.js';
 import { ChannelPatterns, KeyPatterns } from './patterns.js';

@@ -1,6 +1,7 @@
 /** Reads the program's arguments: a configuration file, standard input, and options that override both. */
 
-import { quoted, splitWords } from './parameters/quoting.js';
+import { quoted } from '../../protocol/split-words.js';
+import { splitWords } from './parameters/quoting.js';
 
 export interface CommandLine {
   /** The configuration file, as given. */

@@ -11,9 +11,10 @@ import type { FileFailure } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { isComment, presentText, trimmed } from '../../persistence/text-file.js';
+import { fileWord, quoted } from '../../protocol/split-words.js';
 import type { ConfigurationLine } from '../../replication/sentinel/configuration.js';
 import type { Config } from './config.js';
-import { fileWord, quoted, splitWords } from './parameters/quoting.js';
+import { splitWords } from './parameters/quoting.js';
 import { parameterNamed } from './parameters/table.js';
 
 /** In a line of more characters than this, only the name is parsed. */

@@ -1,6 +1,7 @@
 /** MONITOR: sends each command that runs to the monitoring clients. */
 import type { Clock } from '../../datatypes/clock.js';
 import type { Request } from '../../protocol/request.js';
+import { quoted } from '../../protocol/split-words.js';
 import type { ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
@@ -10,26 +11,15 @@ import { type SecretArguments, secretArguments } from '../command-table/redactio
 import type { CommandEntry } from '../command-table/table.js';
 
 const REDACTED = Buffer.from('"(redacted)"');
-const ESCAPES = new Map([
-  [0x07, '\\a'],
-  [0x08, '\\b'],
-  [0x09, '\\t'],
-  [0x0a, '\\n'],
-  [0x0d, '\\r'],
-  [0x22, '\\"'],
-  [0x5c, '\\\\'],
-]);
 const QUOTE = 0x22;
 const SPACE = 0x20;
 const CR = 0x0d;
 const LF = 0x0a;
 
 /** The text of each byte within quotes. */
-const QUOTED: readonly Uint8Array[] = Array.from({ length: 256 }, (_, byte) => {
-  const isPlain = byte >= 0x20 && byte < 0x7f;
-  const plain = isPlain ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`;
-  return Buffer.from(ESCAPES.get(byte) ?? plain);
-});
+const QUOTED: readonly Uint8Array[] = Array.from({ length: 256 }, (_, byte) =>
+  Buffer.from(quoted(String.fromCharCode(byte)).slice(1, -1)),
+);
 const QUOTED_LENGTH = Uint8Array.from(QUOTED, ({ length }) => length);
 
 export class Monitors {

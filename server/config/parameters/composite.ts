@@ -4,6 +4,7 @@ import { accessSync, constants, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { fileWord, quoted } from '../../../protocol/split-words.js';
 import {
   InvalidSetting,
   LONG_MAX,
@@ -12,7 +13,6 @@ import {
   type Setting,
   ULONG_MAX,
 } from './parameter.js';
-import { fileWord, quoted } from './quoting.js';
 import { bytesText, memory, notOneOf } from './types.js';
 
 /** Save a snapshot after `seconds`, if there were at least `changes` changes. */

@@ -2,8 +2,8 @@
 
 import { EventClass } from '../../../datatypes/command/call.js';
 import { untilZero } from '../../../protocol/bytes/bytes.js';
+import { quoted } from '../../../protocol/split-words.js';
 import { InvalidSetting, type Parameter } from './parameter.js';
-import { quoted } from './quoting.js';
 
 /** The channels that events are published to. The bits do not overlap with those of `EventClass`. */
 export const EventChannel = {

@@ -2,29 +2,7 @@
 
 import { splitWords as splitInline } from '../../../protocol/split-words.js';
 
-const NAMED: Readonly<Record<string, string>> = {
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-  '\x07': '\\a',
-  '\b': '\\b',
-  '"': '\\"',
-  '\\': '\\\\',
-};
-
-/** Puts a text of any bytes in double quotes, for `splitWords` to read. */
-export function quoted(text: string): string {
-  const inside = text.replace(/[^ !#-[\]-~]/gs, (character) => {
-    const code = character.charCodeAt(0).toString(16).padStart(2, '0');
-    return NAMED[character] ?? `\\x${code}`;
-  });
-  return `"${inside}"`;
-}
-
-/** Quotes a word unless it is printable ASCII without quotes and backslashes. @internal */
-export function fileWord(word: string): string {
-  return /^[!#-&(-[\]-~]+$/.test(word) ? word : quoted(word);
-}
+export { quoted } from '../../../protocol/split-words.js';
 
 /**
  * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/split-words.ts.

@@ -1,8 +1,8 @@
 /** The simple types of parameters: yes/no, integers, sizes, enumerations, texts. */
 
 import { untilZero } from '../../../protocol/bytes/bytes.js';
+import { quoted } from '../../../protocol/split-words.js';
 import { type Flags, InvalidSetting, LONG_MAX, type Parameter } from './parameter.js';
-import { quoted } from './quoting.js';
 
 /** Checks a value that was parsed. Returns why it is not allowed; undefined when it is. */
 export type Check<T> = (value: T) => string | undefined;

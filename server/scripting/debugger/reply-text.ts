@@ -1,29 +1,11 @@
 /** Formats replies of commands for the debugger. */
+import { quoted } from '../../../protocol/split-words.js';
 
 const CR = 13;
-/** Bytes with a short escape. */
-const ESCAPES = new Map([
-  ['\x07', '\\a'],
-  ['\b', '\\b'],
-  ['\t', '\\t'],
-  ['\n', '\\n'],
-  ['\r', '\\r'],
-  ['"', '\\"'],
-  ['\\', '\\\\'],
-]);
 
 /** Formats the complete reply in `bytes` at `start`. */
 export function showReply(bytes: Buffer, start: number): string {
   return new ReplyText(bytes, start).next();
-}
-
-/** Puts text, one character per byte, into quotes, and escapes bytes that are not printable. */
-function quoted(text: string): string {
-  const escaped = text.replace(/[^\x20-\x7e]|["\\]/g, (byte) => {
-    const code = byte.charCodeAt(0).toString(16).padStart(2, '0');
-    return ESCAPES.get(byte) ?? `\\x${code}`;
-  });
-  return `"${escaped}"`;
 }
 
 class ReplyText {

@@ -9,10 +9,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { quoted } from '../../../protocol/split-words.js';
 import { readCommandLine } from '../../../server/config/command-line.js';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
-import { quoted, splitWords } from '../../../server/config/parameters/quoting.js';
+import { splitWords } from '../../../server/config/parameters/quoting.js';
 import { rewriteConfigFile, rewrittenText } from '../../../server/config/rewrite.js';
 import { needsPosix } from '../../helpers/platform.js';
 import { fc } from '../../helpers/properties.js';
