@@ -54,6 +54,8 @@ const isSearch = isFull || seeds !== null || (isLong && treeSeed !== undefined);
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + (isLong && !isSearch ? 3 : 1));
 /** test-process.mjs prints this before the name of each test. */
 const STARTING = '# starting: ';
+/** The time that a file may take until its first test starts, unless a test may take longer. */
+const LOADING_SECONDS = 300;
 const MAX_FAILURE_LINES = 150;
 const SYSTEM_FILES_PER_PROCESS = 5;
 
@@ -89,7 +91,7 @@ function timeoutSeconds(files) {
   return Number(process.env.TAP_TIMEOUT) || (isLong ? 1800 : usual);
 }
 
-/** Starts Node. `timer.refresh()` gives it the time of another test. */
+/** Starts Node. `allow` restarts its time limit: that of a test, or the given seconds if they are more. */
 function start(files) {
   const args = ['scripts/test-process.mjs', ...files.map(compiled)];
   // coverage.mjs has a module to be loaded first.
@@ -107,8 +109,14 @@ function start(files) {
     },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
+  let timer;
   // tap's own timeout needs the event loop. And a process that a test has left behind may hold the pipes open.
-  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutSeconds(files) * 1000);
+  const allow = (seconds = 0) => {
+    clearTimeout(timer);
+    const limitMs = Math.max(seconds, timeoutSeconds(files)) * 1000;
+    timer = setTimeout(() => child.kill('SIGKILL'), limitMs).unref();
+  };
+  allow(LOADING_SECONDS);
   child.once('exit', () => {
     clearTimeout(timer);
     setTimeout(() => [child.stdout?.destroy(), child.stderr?.destroy()], 5000).unref();
@@ -116,7 +124,7 @@ function start(files) {
   const status = new Promise((resolve) =>
     child.once('close', (code, signal) => resolve(code ?? signal)),
   );
-  return { child, timer, status };
+  return { child, allow, status };
 }
 
 /** Counts the assertions that pass, and the tests that fail or are skipped. A line with a time sums up a subtest. */
@@ -151,7 +159,7 @@ function failureIn(output) {
  * error fails the file that was running, and the remaining files get a new one.
  */
 async function runTogether(files, report, onLine) {
-  const { child, timer, status } = start(files);
+  const { child, allow, status } = start(files);
   const left = [...files];
   let [lines, startMs, hasFailed] = [[], performance.now(), false];
   let running = 'none';
@@ -173,12 +181,13 @@ async function runTogether(files, report, onLine) {
     createInterface({ input }).on('line', (line) => {
       if (line.startsWith(STARTING)) {
         running = line.slice(STARTING.length);
-        return timer.refresh();
+        return allow();
       }
       // The last file answers for the end of the process too.
       if (line !== '# end of file' || left.length === 1) return keep(line);
       endFile(false);
-      timer.refresh();
+      running = 'none';
+      allow(LOADING_SECONDS);
     });
   }
   const ending = await status;
