@@ -9,7 +9,7 @@ import { type ApplicationLoad, encodePipeline, sendAll, type Words } from './pip
 import { realisticData, realisticLoads } from './realistic.js';
 import { geometricMean, median, ratiosOf, row } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
-import { workloadData, workloads } from './workloads.js';
+import { microData, microLoads, workloadData, workloads } from './workloads.js';
 
 /** The first rounds, in which V8 compiles, are left out of the medians. */
 const WARM_UP_ROUNDS = 2;
@@ -25,9 +25,10 @@ export function applications(options: BenchOptions): Promise<void> {
   return compareLoads('Application workloads', options, applicationLoads(new Random(options.seed)));
 }
 
-export function variedWorkloads(options: BenchOptions): Promise<void> {
+export async function variedWorkloads(options: BenchOptions): Promise<void> {
   const random = new Random(options.seed);
-  return compareLoads('Varied workloads', options, workloads(random), workloadData(random));
+  await compareLoads('Varied workloads', options, workloads(random), workloadData(random));
+  await compareLoads('Microbenchmarks', options, microLoads(random), microData());
 }
 
 export function realistic(options: BenchOptions): Promise<void> {

@@ -1,7 +1,10 @@
 /** A full cache whose values change in size: its hit rate, peak memory, CPU time and latency. */
+
 import { randomBytes } from 'node:crypto';
 import { Random } from '../datatypes/random.js';
 import { connect } from '../tests/helpers/wire.js';
+import { compareWithReference, USUAL } from './compare.js';
+import { fill, NUMBER, runLoad, SET, VALUE } from './load.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
@@ -84,7 +87,26 @@ async function churn(server: MeasuredServer, seed: number): Promise<Churn> {
   };
 }
 
-export async function cacheChurn({ rounds }: BenchOptions): Promise<void> {
+const WRITES = [
+  SET,
+  ['HSET', `hash:${NUMBER}`, NUMBER, VALUE],
+  ['RPUSH', `list:${NUMBER}`, VALUE],
+  ['SADD', `set:${NUMBER}`, NUMBER, VALUE],
+  ['ZADD', `zset:${NUMBER}`, '1', NUMBER, '2', VALUE],
+  ['XADD', `stream:${NUMBER}`, '*', 'field', VALUE],
+] as const;
+
+/** The peak resident MB while values of each type and size evict the earlier ones. */
+async function peakWithAllTypes(server: MeasuredServer): Promise<number[]> {
+  for (const valueBytes of [100, 5000, 700, 60_000, 30]) {
+    const requests = Math.min(Math.ceil((0.8 * LIMIT_BYTES) / valueBytes), 200_000);
+    const load = { ...USUAL, pipeline: 16, valueBytes, requests, keys: Math.ceil(requests / 4) };
+    for (const command of WRITES) await runLoad(server.port, { ...load, command });
+  }
+  return [server.peakResidentBytes() / MB];
+}
+
+export async function cacheChurn({ requests, rounds, summary }: BenchOptions): Promise<void> {
   const ours: Churn[] = [];
   const real: Churn[] = [];
   await withBoth(
@@ -106,4 +128,23 @@ export async function cacheChurn({ rounds }: BenchOptions): Promise<void> {
   show('peak resident MB', 'peakMegabytes', 0);
   show('CPU seconds', 'cpuSeconds', 2);
   show('p99 latency, ms', 'p99Ms', 2);
+  const peaks = await withBoth(
+    async (one, other) => ({
+      ours: await peakWithAllTypes(one),
+      real: await peakWithAllTypes(other),
+    }),
+    () => SETTINGS,
+  );
+  report({ name: 'peak MB with all types', ...peaks, digits: 0 });
+  await compareWithReference('SET in a full cache of 40 MB, 32 bytes, pipeline 16', {
+    ...USUAL,
+    command: SET,
+    pipeline: 16,
+    valueBytes: 32,
+    requests,
+    rounds,
+    summary,
+    prepare: (port) => fill(port, USUAL.keys, 32),
+    settings: () => [...SETTINGS, '--maxmemory', '40mb'],
+  });
 }

@@ -1,4 +1,4 @@
-/** How much memory do keys with short values, small hashes and members of a large sorted set take? */
+/** How much memory do short strings, small hashes, members of a large sorted set and long elements take? */
 import { NUMBER, runLoad, VALUE } from './load.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
@@ -18,11 +18,11 @@ type Fill = (port: number, count: number, requests: number) => Promise<unknown>;
 const FIRST_REQUESTS = 300_000;
 
 /** Measures the growth of a server's memory for `count` elements. */
-export async function growthOf(
+async function growthOf(
   server: MeasuredServer,
   count: number,
   put: Fill,
-  firstRequests = FIRST_REQUESTS,
+  firstRequests: number,
 ): Promise<Growth> {
   const used = async () => (await server.info('memory', 'used_memory')) ?? Number.NaN;
   const before = Math.ceil(count / 10);
@@ -36,11 +36,17 @@ export async function growthOf(
 }
 
 /** Prints by how much the memory of both servers grows for `count` elements. */
-async function compareGrowth(name: string, unit: string, count: number, put: Fill): Promise<void> {
+async function compareGrowth(
+  name: string,
+  unit: string,
+  count: number,
+  put: Fill,
+  firstRequests = FIRST_REQUESTS,
+): Promise<void> {
   const growths: Growth[] = [];
   for (const contestant of contestants()) {
     const server = await MeasuredServer.start(contestant);
-    growths.push(await growthOf(server, count, put).finally(() => server.stop()));
+    growths.push(await growthOf(server, count, put, firstRequests).finally(() => server.stop()));
   }
   const [ours, real] = growths as [Growth, Growth];
   title(`Memory, ${count.toLocaleString('en')} ${name}`);
@@ -55,6 +61,35 @@ function each(...command: string[]): Fill {
   return (port, keys, requests) => runLoad(port, { ...shape, command, requests, keys });
 }
 
+/** For each command, its arguments for one element. */
+const ELEMENTS: Readonly<Record<string, (element: string, i: number) => string[]>> = {
+  HSET: (element, i) => [`field ${i}`, element],
+  SADD: (element) => [element],
+  ZADD: (element, i) => [`${i}`, element],
+  RPUSH: (element) => [element],
+  'XADD *': (element, i) => [`field ${i}`, element],
+};
+
+async function compareLongElements(total: number): Promise<void> {
+  for (const [words, argsOf] of Object.entries(ELEMENTS)) {
+    const [command = '', ...id] = words.split(' ');
+    for (const length of [1, 10, 100, 1000]) {
+      const args = Array.from({ length }, (_, i) => argsOf(`${i}`.padStart(100, 'm'), i)).flat();
+      const shape = { clients: 10, pipeline: 4, valueBytes: 1, sequential: true } as const;
+      const put: Fill = (port, keys, requests) =>
+        runLoad(port, {
+          ...shape,
+          command: [command, `key:${NUMBER}`, ...id, ...args],
+          requests,
+          keys,
+        });
+      const count = Math.ceil(total / Math.max(length, 5));
+      const name = `keys from ${command} of ${length} × 100 bytes`;
+      await compareGrowth(name, 'key', count, put, Math.ceil(total / 2 / length));
+    }
+  }
+}
+
 export async function memoryPerKey({ memoryKeys }: BenchOptions): Promise<void> {
   const string = each('SET', `key:${NUMBER}`, 'a value of just thirty-two bytes');
   await compareGrowth('keys of 16 bytes with values of 32', 'key', memoryKeys, string);
@@ -63,4 +98,5 @@ export async function memoryPerKey({ memoryKeys }: BenchOptions): Promise<void> 
   await compareGrowth('hashes of 5 fields', 'hash', Math.ceil(memoryKeys / 20), hash);
   const member = each('ZADD', 'ranking', NUMBER, `element:${NUMBER}`);
   await compareGrowth('members of a sorted set', 'member', Math.ceil(memoryKeys / 2), member);
+  await compareLongElements(memoryKeys / 2);
 }

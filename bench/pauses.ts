@@ -1,7 +1,9 @@
 /** How long does work that a server starts by itself, or runs in the background, keep another client waiting? */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../tests/helpers/until.js';
 import { connect } from '../tests/helpers/wire.js';
+import { fill } from './load.js';
 import type { BenchOptions } from './options.js';
 import { follow, type Replicated, send, withReplicas } from './replicas.js';
 import { report, title } from './report.js';
@@ -12,7 +14,7 @@ const AFTERMATH_MS = 1000;
 
 interface BackgroundEvent {
   prepare?(server: MeasuredServer, size: number, other: MeasuredServer): Promise<unknown>;
-  run(server: MeasuredServer, other: MeasuredServer): Promise<unknown>;
+  run(server: MeasuredServer, other: MeasuredServer, size: number): Promise<unknown>;
 }
 
 async function ask(server: MeasuredServer, ...request: string[]): Promise<string> {
@@ -82,6 +84,15 @@ const EVENTS: Readonly<Record<string, BackgroundEvent>> = {
     prepare: (server, size, other) => Promise.all([populate(server, size), populate(other, size)]),
     run: (server, other) => follow(other, server),
   },
+  'serving a full sync from disk': {
+    async prepare(server, size) {
+      await populate(server, size);
+      await ask(server, 'CONFIG', 'SET', 'repl-diskless-sync', 'no');
+    },
+    run: follow,
+  },
+  // Two clients, so that a PING does not wait for the requests of many others.
+  'the keys are inserted': { run: ({ port }, _, size) => fill(port, size, 32, 2) },
 };
 
 /** The most CPU time that the main thread uses during one PING. Other processes affect it less than the wait itself. */
@@ -104,7 +115,7 @@ async function longestPauseMs(
     }
   };
   const run = async (): Promise<void> => {
-    await event.run(server, other);
+    await event.run(server, other, size);
     await sleep(AFTERMATH_MS);
     isOver = true;
   };

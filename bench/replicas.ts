@@ -13,16 +13,12 @@ export interface Replicated {
 
 const SETTINGS = ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes'];
 
-/**
- * Starts a primary and `count` servers of each kind, runs `work` with them, and stops them, also after an error.
- *
- * @param kinds - Our server, then Valkey.
- */
+/** Starts a primary and `count` servers of each kind, runs `work` with them, and stops them, also after an error. */
 export async function withReplicas(
   count: number,
   work: (pairs: { readonly ours: Replicated; readonly real: Replicated }) => Promise<void>,
-  kinds: readonly [Contestant, Contestant] = contestants(),
 ): Promise<void> {
+  const kinds = contestants();
   const started: MeasuredServer[] = [];
   // A full sync from disk leaves a file, which the next server would load.
   const folder = mkdtempSync(join(tmpdir(), 'bench-'));

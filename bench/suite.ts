@@ -1,9 +1,11 @@
 /** What does a file of tests pay for its server, in the runners that people use? It installs them in a new project. */
+
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { createCluster, createServer } from '../server/index.js';
 import { freePort } from '../tests/helpers/ports.js';
 import type { BenchOptions } from './options.js';
 import { median, row } from './report.js';
@@ -136,6 +138,32 @@ function print(setting: Setting): void {
   }
 }
 
+/** Prints the CPU time of what a test may do besides commands, once the engine is loaded. */
+async function printOperations(rounds: number): Promise<void> {
+  const times = new Map<string, number[]>();
+  const timed = async <T>(name: string, work: () => Promise<T> | T): Promise<T> => {
+    const before = process.cpuUsage();
+    const result = await work();
+    const { system, user } = process.cpuUsage(before);
+    times.set(name, [...(times.get(name) ?? []), (system + user) / 1000]);
+    return result;
+  };
+  for (let round = 0; round < rounds; round++) {
+    await using server = await timed('another server', () => createServer({ port: 0 }));
+    for (let i = 0; i < 100; i++) await server.call('SET', `key:${i}`, 'value');
+    await timed('reset after 100 keys', () => server.reset());
+    await using cluster = await timed('a cluster of 6 nodes', () =>
+      createCluster({ shards: 3, replicas: 1, clock: 'manual' }),
+    );
+    await timed('a failover in it', async () => {
+      await cluster.primaryOf('k').close();
+      await cluster.settled();
+    });
+  }
+  console.log('\nIn the process of a test: ms CPU');
+  for (const [name, all] of times) console.log(row(name, [median(all).toFixed(2)], ''));
+}
+
 export async function suite({ rounds }: BenchOptions): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), 'valkey-ts-suite-'));
   const port = await freePort();
@@ -162,4 +190,5 @@ export async function suite({ rounds }: BenchOptions): Promise<void> {
     valkey.kill('SIGKILL');
     rmSync(cwd, { recursive: true, force: true });
   }
+  await printOperations(4 * rounds);
 }

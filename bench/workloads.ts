@@ -150,6 +150,55 @@ export function workloads(random: Random): ApplicationLoad[] {
   ];
 }
 
+/** Each script, and the number of its pipelines. */
+const SCRIPTS: Readonly<Record<string, readonly [string, number]>> = {
+  '1,000 calls': ["for i = 1, 1000 do redis.call('GET', KEYS[1]) end return 1", 20],
+  additions: ['local n = 0 for i = 1, 10000 do n = n + i end return n', 100],
+  concatenation: [
+    "local t = {} for i = 1, 1000 do t[i] = 'item:' .. i end return #table.concat(t, ',')",
+    20,
+  ],
+  appends: ["local t = {} for i = 1, 1000 do t[#t + 1] = 'x' end return #table.concat(t)", 100],
+  fields: [
+    'local t, n = {a = 1, b = 2, c = 3}, 0 for i = 1, 1000 do n = n + t.a + t.b + t.c end return n',
+    100,
+  ],
+  recursion: [
+    'local function fib(n) if n < 2 then return n end return fib(n - 1) + fib(n - 2) end return fib(20)',
+    20,
+  ],
+};
+
+const longMember = (n: number): string => `${filler(100)}${n}`;
+
+export function microData(): Words[] {
+  return many(STRINGS, (i): Words[] => [
+    ['HSET', `hash:${i}`, ...many(5, (n) => [`field:${n}`, filler(100)]).flat()],
+    ['SADD', `set:${i}`, ...many(5, longMember)],
+    ['ZADD', `ranking:${i}`, ...many(5, (n) => [n, longMember(n)]).flat()],
+  ]).flat();
+}
+
+/** Scripts that compute, and collections of five long elements. They are not part of the mean of the workloads. */
+export function microLoads(random: Random): ApplicationLoad[] {
+  const ofFive = (command: string, prefix: string, ...args: Words): ApplicationLoad =>
+    pipelines(
+      `${command}, 5 long elements`,
+      () => [[command, `${prefix}:${random.int(STRINGS)}`, ...args]],
+      5000,
+      16,
+    );
+  return [
+    ...Object.entries(SCRIPTS).map(([name, [script, count]]) =>
+      pipelines(`${name} in Lua`, () => [['EVAL', script, 1, 'key']], count, 16),
+    ),
+    ofFive('HGET', 'hash', 'field:3'),
+    ofFive('HSET', 'hash', 'field:3', filler(100)),
+    ofFive('SADD', 'set', longMember(3)),
+    ofFive('ZADD', 'ranking', 7, longMember(3)),
+  ];
+}
+
 function repeated(count: number, requests: readonly Words[]): Iterator<Buffer> {
   return new Array<Buffer>(count).fill(encodePipeline(requests)).values();
 }
