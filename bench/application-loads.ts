@@ -24,12 +24,12 @@ function stepsOf(random: Random): Record<string, Step> {
   const filler = (bytes: number) => 'v'.repeat(bytes);
   let time = 0;
   return {
-    cache() {
+    'cache: GET, SET EX'() {
       const page = keyAmong('page', 300_000);
       if (random.unit() < 0.8) return [['GET', page]];
       return [['SET', page, filler(30 * 60 ** random.unit()), 'EX', 600]];
     },
-    sessions() {
+    'sessions: hashes with a TTL'() {
       const session = keyAmong('session', 100_000);
       if (random.unit() < 0.7) {
         return [
@@ -42,7 +42,7 @@ function stepsOf(random: Random): Record<string, Step> {
         ['HINCRBY', session, 'hits', 1],
       ];
     },
-    ranking() {
+    'ranking: a sorted set'() {
       const player = keyAmong('player', 100_000);
       return [
         ['ZINCRBY', 'ranking', 1 + random.int(50), player],
@@ -51,7 +51,7 @@ function stepsOf(random: Random): Record<string, Step> {
         ['SADD', 'online', player],
       ];
     },
-    feeds() {
+    'feeds: lists and a stream'() {
       const feed = keyAmong('feed', 10_000);
       return [
         ['MULTI'],
@@ -62,7 +62,7 @@ function stepsOf(random: Random): Record<string, Step> {
         ['XADD', 'events', 'MAXLEN', '~', 10_000, '*', 'type', 'post', 'by', feed],
       ];
     },
-    'rate limiter': () => [['EVAL', SLIDING_WINDOW, 1, keyAmong('rate', 10_000), time++]],
+    'rate limiter: EVAL': () => [['EVAL', SLIDING_WINDOW, 1, keyAmong('rate', 10_000), time++]],
   };
 }
 
@@ -71,10 +71,10 @@ export function applicationLoads(random: Random): ApplicationLoad[] {
   const anyStep: Step = () => steps[random.int(steps.length)]?.[1]() ?? [];
   return [
     ...steps.map(([name, step]) =>
-      pipelines(name, step, name === 'rate limiter' ? 2500 : 8000, PIPELINE),
+      pipelines(name, step, name === 'rate limiter: EVAL' ? 2500 : 8000, PIPELINE),
     ),
     pipelines('all five, mixed', anyStep, 8000, PIPELINE),
-    pipelines('mixed, a step at a time', anyStep, 25_000, 2),
+    pipelines('the same, one step at a time', anyStep, 25_000, 2),
     { name: 'BullMQ, per job', run: runJobs },
   ];
 }

@@ -2,8 +2,10 @@
  * What do the loads of applications cost? All run in turn against one server of each kind, so each has seen every
  * command, like a server in service. The first round is shown too: a short-lived server gets no further.
  */
+
 import { Random } from '../datatypes/random.js';
 import { applicationLoads } from './application-loads.js';
+import { comparedCells, rangeCell } from './figures.js';
 import type { BenchOptions } from './options.js';
 import { type ApplicationLoad, encodePipeline, sendAll, type Words } from './pipelines.js';
 import { realisticData, realisticLoads } from './realistic.js';
@@ -21,23 +23,30 @@ interface Costs {
   readonly real: number[];
 }
 
-export function applications(options: BenchOptions): Promise<void> {
-  return compareLoads('Application workloads', options, applicationLoads(new Random(options.seed)));
+export async function applications(options: BenchOptions): Promise<void> {
+  const loads = applicationLoads(new Random(options.seed));
+  publish(options, 'applications', await compareLoads('Application workloads', options, loads));
 }
 
 export async function variedWorkloads(options: BenchOptions): Promise<void> {
   const random = new Random(options.seed);
-  await compareLoads('Varied workloads', options, workloads(random), workloadData(random));
+  const [loads, data] = [workloads(random), workloadData(random)];
+  publish(options, 'workloads', await compareLoads('Varied workloads', options, loads, data));
   await compareLoads('Microbenchmarks', options, microLoads(random), microData());
 }
 
-export function realistic(options: BenchOptions): Promise<void> {
-  return compareLoads(
-    'Realistic data',
-    options,
-    realisticLoads(new Random(options.seed)),
-    realisticData(),
-  );
+export async function realistic(options: BenchOptions): Promise<void> {
+  const [loads, data] = [realisticLoads(new Random(options.seed)), realisticData()];
+  publish(options, 'realistic', await compareLoads('Realistic data', options, loads, data));
+}
+
+function publish({ figures }: BenchOptions, table: string, costs: readonly Costs[]): void {
+  for (const { load, ours, real } of costs) {
+    const [first = Number.NaN] = ratiosOf({ ours, real });
+    const warm = { ours: ours.slice(WARM_UP_ROUNDS), real: real.slice(WARM_UP_ROUNDS) };
+    const cells = [...comparedCells(warm, 'lower'), rangeCell(warm, 'lower'), fixed(1 / first)];
+    figures.set(table, load.name, cells);
+  }
 }
 
 /** @param data - Requests that fill each server first. */
@@ -46,7 +55,7 @@ async function compareLoads(
   { rounds, summary }: BenchOptions,
   loads: readonly ApplicationLoad[],
   data: readonly Words[] = [],
-): Promise<void> {
+): Promise<Costs[]> {
   const costs = loads.map((load): Costs => ({ load, ours: [], real: [] }));
   await withBoth(async (oursServer, realServer) => {
     for (const { port } of [oursServer, realServer])
@@ -62,6 +71,7 @@ async function compareLoads(
     }
   });
   summary.addHeadline(print(title, costs));
+  return costs;
 }
 
 async function costOf(load: ApplicationLoad, server: MeasuredServer): Promise<number> {

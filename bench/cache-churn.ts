@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { Random } from '../datatypes/random.js';
 import { connect } from '../tests/helpers/wire.js';
 import { compareWithReference, USUAL } from './compare.js';
+import { comparedCells } from './figures.js';
 import { fill, NUMBER, runLoad, SET, VALUE } from './load.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
@@ -106,7 +107,12 @@ async function peakWithAllTypes(server: MeasuredServer): Promise<number[]> {
   return [server.peakResidentBytes() / MB];
 }
 
-export async function cacheChurn({ requests, rounds, summary }: BenchOptions): Promise<void> {
+export async function cacheChurn({
+  figures,
+  requests,
+  rounds,
+  summary,
+}: BenchOptions): Promise<void> {
   const ours: Churn[] = [];
   const real: Churn[] = [];
   await withBoth(
@@ -122,11 +128,14 @@ export async function cacheChurn({ requests, rounds, summary }: BenchOptions): P
   const show = (name: string, figure: keyof Churn, digits: number): void => {
     // The first round fills the cache, and V8 compiles the code in it.
     const of = (all: readonly Churn[]): number[] => all.slice(1).map((round) => round[figure]);
-    report({ name, ours: of(ours), real: of(real), digits });
+    const both = { ours: of(ours), real: of(real) };
+    report({ name, ...both, digits });
+    const better = figure === 'hitPercent' ? 'higher' : 'lower';
+    figures.set('cache-churn', name, comparedCells(both, better, digits));
   };
   show('hit rate, %', 'hitPercent', 1);
-  show('peak resident MB', 'peakMegabytes', 0);
-  show('CPU seconds', 'cpuSeconds', 2);
+  show('peak resident memory, MB', 'peakMegabytes', 0);
+  show('CPU time, s', 'cpuSeconds', 2);
   show('p99 latency, ms', 'p99Ms', 2);
   const peaks = await withBoth(
     async (one, other) => ({

@@ -1,6 +1,6 @@
 /** Runs the same load on both servers, and compares throughput and CPU time per request. */
 import { type Load, runLoad } from './load.js';
-import { type Measure, report, title } from './report.js';
+import { type Rounds, report, title } from './report.js';
 import { type MeasuredServer, withBoth } from './servers.js';
 import type { Summary } from './summary.js';
 
@@ -39,12 +39,12 @@ async function measure(server: MeasuredServer, load: Comparison): Promise<Round>
 }
 
 /**
- * Prints requests per second and CPU time per request of both servers, and their ratios.
+ * Prints requests per second and CPU time per request of both servers, and their ratios. Returns the former.
  *
  * The servers take turns, so that other load on the machine affects both. The first round is not counted, because V8
  * compiles the code in it.
  */
-export async function compareWithReference(name: string, comparison: Comparison): Promise<void> {
+export async function compareWithReference(name: string, comparison: Comparison): Promise<Rounds> {
   const ours: Round[] = [];
   const real: Round[] = [];
   await withBoth(async (oursServer, realServer) => {
@@ -55,7 +55,7 @@ export async function compareWithReference(name: string, comparison: Comparison)
       real.push(await measure(realServer, comparison));
     }
   }, comparison.settings);
-  const both = (figure: keyof Round): Pick<Measure, 'ours' | 'real'> => ({
+  const both = (figure: keyof Round): Rounds => ({
     ours: ours.map((round) => round[figure]),
     real: real.map((round) => round[figure]),
   });
@@ -66,4 +66,5 @@ export async function compareWithReference(name: string, comparison: Comparison)
     report({ name: '  of it the main thread', ...both('mainMicrosPerRequest'), digits: 2 });
   }
   comparison.summary?.add(name, both('requestsPerSecond'), both('cpuMicrosPerRequest'));
+  return both('requestsPerSecond');
 }

@@ -1,10 +1,17 @@
 /** How fast are short values over TLS? One at a time, it runs a quarter of the requests. */
+
 import { Authority } from '../tests/helpers/certificates.js';
 import { compareWithReference, USUAL } from './compare.js';
+import { rateCells } from './figures.js';
 import { GET, type Load, runLoad, SET } from './load.js';
 import type { BenchOptions } from './options.js';
 
-export async function encrypted({ rounds, requests, summary }: BenchOptions): Promise<void> {
+export async function encrypted({
+  figures,
+  rounds,
+  requests,
+  summary,
+}: BenchOptions): Promise<void> {
   const cleanups: (() => unknown)[] = [];
   const authority = new Authority({ teardown: (undo) => cleanups.push(undo) });
   const own = authority.issue('server', { isRsa: true });
@@ -26,15 +33,17 @@ export async function encrypted({ rounds, requests, summary }: BenchOptions): Pr
   const prepare = (port: number) => runLoad(port, filling);
   const comparison = { ...load, rounds, summary, settings, prepare, command: GET };
   // Each round begins with the handshakes of all clients, so there have to be many requests.
-  await compareWithReference('GET over TLS, 32 bytes, one at a time', {
+  const single = await compareWithReference('GET over TLS, 32 bytes, one at a time', {
     ...comparison,
     pipeline: 1,
     requests: Math.ceil(requests / 4),
   });
-  await compareWithReference('GET over TLS, 32 bytes, pipeline 16', {
+  const pipelined = await compareWithReference('GET over TLS, 32 bytes, pipeline 16', {
     ...comparison,
     pipeline: 16,
     requests,
   });
+  figures.set('commands', 'GET over TLS, one at a time', rateCells(single));
+  figures.set('commands', 'GET over TLS, pipelines of 16', rateCells(pipelined));
   for (const undo of cleanups) undo();
 }

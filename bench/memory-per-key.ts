@@ -1,4 +1,5 @@
 /** How much memory do short strings, small hashes, members of a large sorted set and long elements take? */
+import { comparedCells } from './figures.js';
 import { NUMBER, runLoad, VALUE } from './load.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
@@ -35,14 +36,14 @@ async function growthOf(
   };
 }
 
-/** Prints by how much the memory of both servers grows for `count` elements. */
+/** Prints by how much the memory of both servers grows for `count` elements. Returns the cells for resident memory. */
 async function compareGrowth(
   name: string,
   unit: string,
   count: number,
   put: Fill,
   firstRequests = FIRST_REQUESTS,
-): Promise<void> {
+): Promise<string[]> {
   const growths: Growth[] = [];
   for (const contestant of contestants()) {
     const server = await MeasuredServer.start(contestant);
@@ -53,6 +54,7 @@ async function compareGrowth(
   const both = (figure: keyof Growth) => ({ ours: [ours[figure]], real: [real[figure]] });
   report({ name: `bytes/${unit}, resident`, ...both('resident'), digits: 1 });
   report({ name: `bytes/${unit}, used_memory`, ...both('used'), digits: 1 });
+  return comparedCells(both('resident'), 'lower');
 }
 
 /** Returns a function that runs `command` with each number below `count`. */
@@ -90,13 +92,26 @@ async function compareLongElements(total: number): Promise<void> {
   }
 }
 
-export async function memoryPerKey({ memoryKeys }: BenchOptions): Promise<void> {
+export async function memoryPerKey({ figures, memoryKeys }: BenchOptions): Promise<void> {
   const string = each('SET', `key:${NUMBER}`, 'a value of just thirty-two bytes');
-  await compareGrowth('keys of 16 bytes with values of 32', 'key', memoryKeys, string);
+  const keys = await compareGrowth('keys of 16 bytes with values of 32', 'key', memoryKeys, string);
+  figures.set('memory', '2 million 16-byte keys with 32-byte values, bytes per key', keys);
   const fields = ['name', 'born', 'city', 'mail', 'rank'].flatMap((field) => [field, VALUE]);
   const hash = each('HSET', `user:${NUMBER}`, ...fields);
-  await compareGrowth('hashes of 5 fields', 'hash', Math.ceil(memoryKeys / 20), hash);
+  const hashes = await compareGrowth(
+    'hashes of 5 fields',
+    'hash',
+    Math.ceil(memoryKeys / 20),
+    hash,
+  );
+  figures.set('memory', '100,000 hashes with 5 fields, bytes per hash', hashes);
   const member = each('ZADD', 'ranking', NUMBER, `element:${NUMBER}`);
-  await compareGrowth('members of a sorted set', 'member', Math.ceil(memoryKeys / 2), member);
+  const members = await compareGrowth(
+    'members of a sorted set',
+    'member',
+    Math.ceil(memoryKeys / 2),
+    member,
+  );
+  figures.set('memory', 'a sorted set with a million members, bytes per member', members);
   await compareLongElements(memoryKeys / 2);
 }

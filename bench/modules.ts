@@ -3,13 +3,15 @@
  *
  * Valkey is measured only if `$VALKEY_MODULES` names a folder with `libjson.so` and `libvalkey_bloom.so`.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../tests/helpers/wire.js';
+import { medianCell } from './figures.js';
 import { NUMBER, runLoad, VALUE } from './load.js';
 import type { BenchOptions } from './options.js';
-import { report, title } from './report.js';
+import { median, report, title } from './report.js';
 import { type Contestant, contestants, MeasuredServer } from './servers.js';
 
 const SMALL = JSON.stringify({
@@ -141,6 +143,17 @@ async function slowestChanges(server: MeasuredServer, { rounds }: BenchOptions) 
   return slowest;
 }
 
+/** The published rows of `seriesCosts`, with their labels. Only a run with `PUBLISHED_REQUESTS` updates them. */
+const SERIES_LABELS: Readonly<Record<string, string>> = {
+  XADD: 'XADD, for comparison',
+  'TS.ADD': 'TS.ADD',
+  'TS.ADD with a rule': 'TS.ADD with a compaction rule',
+  'TS.RANGE, 100 of 1,000': 'TS.RANGE for 100 of 1,000 samples',
+  'TS.RANGE, 100 of all': 'TS.RANGE for 100 of 200,000 samples',
+  'TS.MGET, 1 of 10,000': 'TS.MGET that matches one of 10,000 series',
+};
+const PUBLISHED_REQUESTS = 200_000;
+
 export async function modules(options: BenchOptions): Promise<void> {
   const measure = async (server: MeasuredServer) => [
     ...(await costs(server, options)),
@@ -161,4 +174,10 @@ export async function modules(options: BenchOptions): Promise<void> {
   title('Time series: CPU µs for a request, 1 client, pipeline 100');
   for (const [name, own] of series)
     report({ name, ours: own, real: own.map(() => Number.NaN), digits: 2 });
+  if (options.requests !== PUBLISHED_REQUESTS) return;
+  for (const [name, label] of Object.entries(SERIES_LABELS)) {
+    const own = series.get(name) ?? [];
+    // CPU time is counted in ticks of 10 ms, and TS.MGET has only 100 requests.
+    options.figures.set('time-series', label, [median(own) === 0 ? 'below 100' : medianCell(own)]);
+  }
 }

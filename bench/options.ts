@@ -1,5 +1,7 @@
 /** The options of `npm run bench`. */
-import { Command, InvalidArgumentError } from 'commander';
+
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { Figures } from './figures.js';
 import { Summary } from './summary.js';
 
 export interface BenchOptions {
@@ -15,6 +17,8 @@ export interface BenchOptions {
   readonly seed: number;
   /** Collects the results of loads. */
   readonly summary: Summary;
+  /** Collects the rows of the published tables. */
+  readonly figures: Figures;
 }
 
 const FULL = {
@@ -41,6 +45,8 @@ function positive(text: string): number {
 export function readOptions(names: readonly string[]): {
   readonly options: BenchOptions;
   readonly selected: readonly string[];
+  /** Whether to save the figures. */
+  readonly update: boolean;
 } {
   const program = new Command('bench')
     .description('Compares this server with Valkey. Nothing is asserted.')
@@ -50,12 +56,24 @@ export function readOptions(names: readonly string[]): {
     .option('--requests <count>', 'requests of each round', positive)
     .option('--growth-keys <count>', 'the most keys while a table grows', positive)
     .option('--seed <number>', 'of the loads of applications', positive)
+    .addOption(new Option('--update', 'write the results to bench/figures.json').conflicts('quick'))
     .parse();
-  const { quick, ...given } = program.opts<Partial<BenchOptions> & { quick?: true }>();
+  const {
+    quick,
+    update = false,
+    ...given
+  } = program.opts<Partial<BenchOptions> & { quick?: true; update?: true }>();
   const unknown = program.args.find((name) => !names.includes(name));
   if (unknown !== undefined) program.error(`error: no benchmark is called '${unknown}'`);
   return {
-    options: { seed: 1, ...(quick ? QUICK : FULL), ...given, summary: new Summary() },
+    options: {
+      seed: 1,
+      ...(quick ? QUICK : FULL),
+      ...given,
+      summary: new Summary(),
+      figures: new Figures(),
+    },
     selected: program.args,
+    update,
   };
 }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../tests/helpers/until.js';
 import { connect } from '../tests/helpers/wire.js';
+import { comparedCells } from './figures.js';
 import { fill } from './load.js';
 import type { BenchOptions } from './options.js';
 import { follow, type Replicated, send, withReplicas } from './replicas.js';
@@ -11,6 +12,8 @@ import type { MeasuredServer } from './servers.js';
 
 /** How long a server is still watched after an event, which may leave work for its timers. */
 const AFTERMATH_MS = 1000;
+/** Only a run of this size updates the published table. */
+const PUBLISHED_KEYS = 1_000_000;
 
 interface BackgroundEvent {
   prepare?(server: MeasuredServer, size: number, other: MeasuredServer): Promise<unknown>;
@@ -124,7 +127,7 @@ async function longestPauseMs(
   return longestMicros / 1000;
 }
 
-export async function pauses({ growthKeys, rounds }: BenchOptions): Promise<void> {
+export async function pauses({ figures, growthKeys, rounds }: BenchOptions): Promise<void> {
   title(`the longest pause with ${growthKeys.toLocaleString('en')} keys or elements, ms`);
   for (const [name, event] of Object.entries(EVENTS)) {
     const longest: Record<'ours' | 'real', number[]> = { ours: [], real: [] };
@@ -135,5 +138,7 @@ export async function pauses({ growthKeys, rounds }: BenchOptions): Promise<void
       });
     }
     report({ name, ...longest, digits: 1 });
+    if (growthKeys === PUBLISHED_KEYS)
+      figures.set('pauses', name, comparedCells(longest, 'lower', 1));
   }
 }

@@ -9,13 +9,15 @@ export interface Measure {
   readonly digits: number;
 }
 
+export type Rounds = Pick<Measure, 'ours' | 'real'>;
+
 export function title(text: string, other = 'Valkey'): void {
   console.log(`\n${text}`);
   console.log(row('', ['valkey-ts', other, 'ratio'], 'spread of the ratio'));
 }
 
 /** The ratios ours/real, one for each round. */
-export function ratiosOf({ ours, real }: Pick<Measure, 'ours' | 'real'>): number[] {
+export function ratiosOf({ ours, real }: Rounds): number[] {
   return ours.map((value, i) => value / (real[i] ?? Number.NaN));
 }
 
@@ -53,7 +55,7 @@ export function geometricMean(values: readonly number[]): number {
   return Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
 }
 
-/** Prints a Markdown table for docs/benchmarks.md. All columns but the first are aligned to the right. */
+/** Prints a Markdown table. All columns but the first are aligned to the right. */
 export function printMarkdown(head: readonly string[], rows: readonly (readonly string[])[]): void {
   const widths = head.map((_, i) =>
     Math.max(...[head, ...rows].map((cells) => cells[i]?.length ?? 0)),

@@ -1,7 +1,9 @@
 /** Requests a second over the REST API, beside a server of `node:http` that only reads the body and answers. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import { freePort } from '../tests/helpers/ports.js';
+import { rateCells } from './figures.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
 import { contestants, MeasuredServer } from './servers.js';
@@ -37,7 +39,7 @@ async function perSecond(port: number, requests: number): Promise<number> {
   return ((requests + CLIENTS) * 1000) / (performance.now() - startMs);
 }
 
-export async function rest({ requests, rounds }: BenchOptions): Promise<void> {
+export async function rest({ figures, requests, rounds }: BenchOptions): Promise<void> {
   title(`REST: SET from ${CLIENTS} connections`, 'node:http');
   const bare = { name: 'node:http', command: [process.execPath, '-e', BARE, '--'] as const };
   const ports = [await freePort(), await freePort()] as const;
@@ -57,6 +59,7 @@ export async function rest({ requests, rounds }: BenchOptions): Promise<void> {
       real.push(await perSecond(ports[1], requests / 10));
     }
     report({ name: 'requests a second', ours, real, digits: 0 });
+    figures.set('commands', 'SET over REST', rateCells({ ours, real }));
   } finally {
     for (const server of servers) await server.stop();
   }

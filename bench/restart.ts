@@ -1,8 +1,10 @@
 /** What does a restart cost, by data type? Both servers start from the same files, which Valkey writes. */
+
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ask, connect } from '../tests/helpers/wire.js';
+import { comparedCells } from './figures.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
 import { type Contestant, contestants, MeasuredServer } from './servers.js';
@@ -108,7 +110,7 @@ async function measure(contestant: Contestant, files: string): Promise<Record<st
   });
 }
 
-export async function restart({ rounds }: BenchOptions): Promise<void> {
+export async function restart({ figures, rounds }: BenchOptions): Promise<void> {
   const [ours, real] = contestants();
   for (const { name, request, requests } of DATASETS) {
     await withServer(real, null, WITH_AOF, async (writer, files) => {
@@ -123,10 +125,15 @@ export async function restart({ rounds }: BenchOptions): Promise<void> {
         results.push({ ours: await measure(ours, files), real: await measure(real, files) });
       }
       title(name);
+      const cells: string[] = [];
       for (const figure of Object.keys(results[0]?.ours ?? {})) {
         const of = (side: 'ours' | 'real') => results.map((result) => result[side][figure] ?? NaN);
-        report({ name: figure, ours: of('ours'), real: of('real'), digits: 0 });
+        const both = { ours: of('ours'), real: of('real') };
+        report({ name: figure, ...both, digits: 0 });
+        const [own, , ratio] = comparedCells(both, 'lower', 0);
+        cells.push(`${own} (${ratio})`);
       }
+      figures.set('restart', name, cells);
     });
   }
 }

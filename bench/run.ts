@@ -65,11 +65,13 @@ const BENCHMARKS = {
   'search-peers': searchPeers,
 } as const;
 
-const { options, selected } = readOptions(Object.keys(BENCHMARKS));
+const { options, selected, update } = readOptions(Object.keys(BENCHMARKS));
 const isSelected = (name: string) => selected.length === 0 || selected.includes(name);
 console.log(`${cpus()[0]?.model.trim()}, ${availableParallelism()} cores; Node ${process.version}`);
 console.log(`${options.rounds} rounds of ${options.requests.toLocaleString('en')} requests`);
 for (const [name, run] of Object.entries(BENCHMARKS)) {
-  if (isSelected(name)) await run(options);
+  if (!isSelected(name)) continue;
+  await run(options);
+  if (update) options.figures.save();
 }
 options.summary.print();

@@ -2,10 +2,13 @@
  * How does search compare with its peers on real data? Text is compared with RediSearch 1.2, and vectors with hnswlib,
  * which runs in this process. It prints the tables of docs/benchmarks.md, which also says how to install the peers.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { Figures } from './figures.js';
+import type { BenchOptions } from './options.js';
 import { median, printMarkdown, shown } from './report.js';
 import { articlesOf, type Document, PIXELS, readImages, readPackages } from './search-data.js';
 import { type Request, type Session, withSession } from './search-session.js';
@@ -47,6 +50,7 @@ interface Peers {
   readonly redis: Contestant;
   /** For the servers' files. */
   readonly scratch: string;
+  readonly figures: Figures;
 }
 
 /** A running server. */
@@ -129,7 +133,19 @@ async function inTurns(count: number, ours: Work, peer: Work): Promise<string[]>
   return cellsOf(ourMicros / count, peerMicros / count);
 }
 
-async function compareText(kind: string, documents: readonly Document[], ours: Side, peer: Side) {
+/** Prints a table and replaces the published one, whose heading has the size of the data. */
+function publish(figures: Figures, table: string, heading: string[], rows: string[][]): void {
+  printMarkdown(heading, rows);
+  figures.tables[table] = [heading, ...rows.map((row) => heading.map((_, i) => row[i] ?? ''))];
+}
+
+async function compareText(
+  { figures }: Peers,
+  kind: string,
+  documents: readonly Document[],
+  ours: Side,
+  peer: Side,
+) {
   const fieldsOf = (i: number) => Object.entries(documents[i] as Document).flat();
   for (const { session } of [ours, peer]) await session.call(...create(TEXT_SCHEMA));
   const inserts = await inTurns(
@@ -155,7 +171,9 @@ async function compareText(kind: string, documents: readonly Document[], ours: S
     'restart until ready, ms',
     ...cellsOf(await ours.restartMs(first), await peer.restartMs(first)),
   ]);
-  printMarkdown(
+  publish(
+    figures,
+    kind,
     [`${shown(documents.length, 0)} ${kind}`, 'valkey-ts', 'RediSearch', 'ratio', 'results'],
     rows,
   );
@@ -173,7 +191,7 @@ async function recallOf(
 }
 
 /** @param plain - A server without modules. The peer's restart is its load of the hashes, plus hnswlib's of the graph. */
-async function compareVectors({ directory, scratch }: Peers, ours: Side, plain: Side) {
+async function compareVectors({ directory, figures, scratch }: Peers, ours: Side, plain: Side) {
   const { BruteforceSearch, HierarchicalNSW } = createRequire(`${directory}/`)('hnswlib-node');
   const images = readImages(directory, 'train', VECTORS);
   const queries = readImages(directory, 't10k', VECTOR_QUERIES);
@@ -222,7 +240,12 @@ async function compareVectors({ directory, scratch }: Peers, ours: Side, plain: 
   const peerMs = graphMs + (await plain.restartMs(['DBSIZE']));
   const ourMs = await ours.restartMs(knn(10)(0), 'index');
   rows.push(['restart until ready, ms', ...cellsOf(ourMs, peerMs)]);
-  printMarkdown([`${shown(VECTORS, 0)} images`, 'valkey-ts', 'hnswlib', 'ratio', 'recall'], rows);
+  publish(
+    figures,
+    'images',
+    [`${shown(VECTORS, 0)} images`, 'valkey-ts', 'hnswlib', 'ratio', 'recall'],
+    rows,
+  );
 }
 
 async function compareAll(peers: Peers): Promise<void> {
@@ -240,7 +263,7 @@ async function compareAll(peers: Peers): Promise<void> {
     articles: articlesOf(packages),
   })) {
     await withSide(peers, valkeyTs, ['--emulate', 'redis'], (ours) =>
-      withSide(peers, redis, module, (peer) => compareText(kind, documents, ours, peer)),
+      withSide(peers, redis, module, (peer) => compareText(peers, kind, documents, ours, peer)),
     );
   }
   await withSide(peers, valkeyTs, ['--bundle'], (ours) =>
@@ -248,7 +271,7 @@ async function compareAll(peers: Peers): Promise<void> {
   );
 }
 
-export async function searchPeers(): Promise<void> {
+export async function searchPeers({ figures }: BenchOptions): Promise<void> {
   const { SEARCH_PEERS, SEARCH_REDIS } = process.env;
   if (!SEARCH_PEERS || !SEARCH_REDIS) {
     console.log(
@@ -259,7 +282,7 @@ export async function searchPeers(): Promise<void> {
   const redis: Contestant = { name: 'Redis', command: [SEARCH_REDIS] };
   const scratch = mkdtempSync(join(tmpdir(), 'bench-'));
   try {
-    await compareAll({ directory: resolve(SEARCH_PEERS), redis, scratch });
+    await compareAll({ directory: resolve(SEARCH_PEERS), figures, redis, scratch });
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

@@ -1,4 +1,5 @@
 /** How long does a server take from the command line to its first connection, and how large is it then? */
+import { comparedCells } from './figures.js';
 import type { BenchOptions } from './options.js';
 import { report, title } from './report.js';
 import { type Contestant, contestants, MeasuredServer } from './servers.js';
@@ -18,7 +19,7 @@ async function start(contestant: Contestant): Promise<Start> {
   return figures;
 }
 
-export async function startUp({ rounds }: BenchOptions): Promise<void> {
+export async function startUp({ figures, rounds }: BenchOptions): Promise<void> {
   const [first, second] = contestants();
   const ours: Start[] = [];
   const real: Start[] = [];
@@ -27,8 +28,12 @@ export async function startUp({ rounds }: BenchOptions): Promise<void> {
     real.push(await start(second));
   }
   title('Start, until connections are accepted');
-  for (const name of FIGURES) {
-    const of = (starts: readonly Start[]) => starts.map((one) => one[name]);
-    report({ name, ours: of(ours), real: of(real), digits: 0 });
-  }
+  const both = (name: keyof Start) => ({
+    ours: ours.map((one) => one[name]),
+    real: real.map((one) => one[name]),
+  });
+  for (const name of FIGURES) report({ name, ...both(name), digits: 0 });
+  const cells = (name: keyof Start): string[] => comparedCells(both(name), 'lower', 0);
+  figures.set('memory', 'an empty server, MB', cells('resident MB'));
+  figures.set('memory', 'startup time until connections are accepted, ms', cells('ms'));
 }

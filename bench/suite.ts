@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createCluster, createServer } from '../server/index.js';
 import { freePort } from '../tests/helpers/ports.js';
+import type { Figures } from './figures.js';
 import type { BenchOptions } from './options.js';
 import { median, row } from './report.js';
 import { reference } from './servers.js';
@@ -47,13 +48,13 @@ interface Runner {
 
 /** Each with one worker. */
 const RUNNERS: Readonly<Record<string, Runner>> = {
-  jest: {
+  'jest 30': {
     extension: 'cjs',
     head: '',
     args: ['node_modules/jest/bin/jest.js', '--runInBand'],
     preset: '--config={"setupFiles":["valkey-ts/register"]}',
   },
-  vitest: {
+  'vitest 4': {
     extension: 'mjs',
     head: "import { afterAll, test } from 'vitest';",
     args: ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1'],
@@ -119,7 +120,7 @@ function costsIn(runner: Runner, { cwd, port, rounds, size }: Setting): number[]
   return others.map((ms) => ms - empty);
 }
 
-function print(setting: Setting): void {
+function print(setting: Setting, figures: Figures): void {
   console.log(
     `\n${setting.size} files of ${TESTS} tests in one worker: ms for a file, beyond those of an empty one`,
   );
@@ -128,13 +129,11 @@ function print(setting: Setting): void {
     const costs = costsIn(runner, setting);
     const [ours = Number.NaN, mock = Number.NaN] = costs;
     const cells = costs.map((ms) => ms.toFixed(0));
-    console.log(
-      row(
-        name,
-        cells,
-        [ours, costs.at(-1) ?? Number.NaN].map((ms) => (mock / ms).toFixed(2)).join(', '),
-      ),
-    );
+    const ratios = [ours, costs.at(-1) ?? Number.NaN].map((ms) => (mock / ms).toFixed(2));
+    console.log(row(name, cells, ratios.join(', ')));
+    const [dropIn, mocked = '', valkey = '', preset = '', unused = '', exec] = cells;
+    const compared = [`${exec} (${ratios[1]})`, `${dropIn} (${ratios[0]})`];
+    figures.set('suite', [name, `${setting.size}`], [...compared, mocked, preset, unused, valkey]);
   }
 }
 
@@ -164,7 +163,7 @@ async function printOperations(rounds: number): Promise<void> {
   for (const [name, all] of times) console.log(row(name, [median(all).toFixed(2)], ''));
 }
 
-export async function suite({ rounds }: BenchOptions): Promise<void> {
+export async function suite({ figures, rounds }: BenchOptions): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), 'valkey-ts-suite-'));
   const port = await freePort();
   const valkey = spawn(reference().server, ['--port', `${port}`, '--save', ''], {
@@ -185,7 +184,7 @@ export async function suite({ rounds }: BenchOptions): Promise<void> {
     );
     mkdirSync(join(cwd, 'tests'));
     npm(cwd, 'install', `./${tarball}`, ...PACKAGES);
-    for (const size of SUITE_SIZES) print({ cwd, port, rounds, size });
+    for (const size of SUITE_SIZES) print({ cwd, port, rounds, size }, figures);
   } finally {
     valkey.kill('SIGKILL');
     rmSync(cwd, { recursive: true, force: true });

@@ -1,7 +1,5 @@
 /** The figures of a whole run in a few lines: the means of all loads, and those in which this server is behind. */
-import { geometricMean, type Measure, median, ratiosOf } from './report.js';
-
-type Rounds = Pick<Measure, 'ours' | 'real'>;
+import { geometricMean, median, type Rounds, ratiosOf } from './report.js';
 
 /** Both ratios are above 1 where this server is better. */
 interface Line {

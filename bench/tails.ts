@@ -1,4 +1,5 @@
 /** How long does a client that writes have to wait while the server is new, saves, evicts, or lets keys expire? */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -6,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { USUAL } from './compare.js';
+import { medianCell } from './figures.js';
 import { fill, runLoad, SET } from './load.js';
 import type { BenchOptions } from './options.js';
 import { send } from './replicas.js';
@@ -83,12 +85,15 @@ async function waitsOf(contestant: Contestant, event: Event): Promise<Waits> {
 /** The events that write a snapshot, and the calm to compare them with. */
 const SNAPSHOTS = ['nothing else', 'BGSAVE', 'BGREWRITEAOF', 'a full sync'];
 
-export const snapshot = ({ rounds }: BenchOptions) =>
-  measure(rounds, (name) => SNAPSHOTS.includes(name));
-export const tails = ({ rounds }: BenchOptions) =>
-  measure(rounds, (name) => !SNAPSHOTS.includes(name));
+export const snapshot = (options: BenchOptions) =>
+  measure(options, (name) => SNAPSHOTS.includes(name));
+export const tails = (options: BenchOptions) =>
+  measure(options, (name) => !SNAPSHOTS.includes(name));
 
-async function measure(rounds: number, isWanted: (name: string) => boolean): Promise<void> {
+async function measure(
+  { figures, rounds }: BenchOptions,
+  isWanted: (name: string) => boolean,
+): Promise<void> {
   const [first, second] = watchedContestants();
   let calm: { readonly ours: Waits[]; readonly real: Waits[] } | undefined;
   for (const [name, event] of Object.entries(EVENTS)) {
@@ -100,11 +105,22 @@ async function measure(rounds: number, isWanted: (name: string) => boolean): Pro
     }
     title(`SET, one at a time, ${KEYS.toLocaleString('en')} keys: ${name}`);
     reportWaits(ours, real);
+    let share = '';
     if (name === 'nothing else') calm = { ours, real };
     else if (calm !== undefined) {
       const shares = { ours: keptShares(ours, calm.ours), real: keptShares(real, calm.real) };
       report({ name: 'share of its own rate, %', ...shares, digits: 0 });
+      share = `${medianCell(shares.ours, 0)} % (${medianCell(shares.real, 0)} %)`;
     }
+    if (!SNAPSHOTS.includes(name)) continue;
+    const both = (of: (waits: Waits) => number, digits?: number): string =>
+      `${medianCell(ours.map(of), digits)} (${medianCell(real.map(of), digits)})`;
+    figures.set('snapshot', name === 'nothing else' ? 'none' : name, [
+      both(({ repliesPerSecond }) => repliesPerSecond),
+      share,
+      both(({ p99Ms }) => p99Ms),
+      name === 'nothing else' ? '' : both(({ durationMs }) => durationMs / 1000, 1),
+    ]);
   }
 }
 

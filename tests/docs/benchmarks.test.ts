@@ -1,0 +1,93 @@
+/** Generates the tables of docs/benchmarks.md and the README's figures from bench/figures.json. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { comparedCells, Figures, rangeCell, rateCells } from '../../bench/figures.js';
+import { geometricMean } from '../../bench/report.js';
+import { temporaryFolder } from '../helpers/program.js';
+import { checkSection, table } from './generated.js';
+
+const GENERATOR = 'tests/docs/benchmarks.test.ts';
+/** These tables end with their means. */
+const WORKLOADS = ['applications', 'workloads', 'realistic'];
+
+const { tables } = new Figures();
+
+/** The first number in each cell of a column. */
+function column(name: string, title: string, isWanted = (_: string[]) => true): number[] {
+  const [heading, ...rows] = tables[name];
+  return rows
+    .filter(isWanted)
+    .map((row) => Number.parseFloat(row[heading.indexOf(title)].replaceAll(',', '')));
+}
+
+const mean = (name: string, title: string): number => geometricMean(column(name, title));
+/** Converts a ratio to the multiple of the peer's cost that valkey-ts needs. */
+const times = (ratio: number, digits = 1): string => `${(1 / ratio).toFixed(digits)} times`;
+
+/** The range of a setup's time over all runners, as a multiple of ioredis-mock's. */
+function suiteTimes(setup: string, files: number): string {
+  const [own, mock] = [setup, 'ioredis-mock'].map((title) =>
+    column('suite', title, (row) => row[1] === `${files}`),
+  );
+  const factors = own.map((ms, i) => ms / mock[i]);
+  return `${Math.min(...factors).toFixed(1)} to ${Math.max(...factors).toFixed(1)} times`;
+}
+
+t.test('docs/benchmarks.md has the published figures', async (t) => {
+  for (const [part, [heading, ...rows]] of Object.entries(tables)) {
+    const bold = (title: string) => `**${mean(part, title).toFixed(2)}**`;
+    if (WORKLOADS.includes(part))
+      rows.push(['**geometric mean**', '', '', bold('ratio'), '', bold('first round')]);
+    checkSection(t, GENERATOR, 'benchmarks.md', table(heading, rows, 1), part);
+  }
+});
+
+t.test('the README summarizes the published figures', async (t) => {
+  const suite = (setup: string) =>
+    `${suiteTimes(setup, 20)} ioredis-mock's time with 20 files; ${suiteTimes(setup, 5)} with 5`;
+  const cpu = (name: string) => `${times(mean(name, 'ratio'))} Valkey's CPU time`;
+  const [applications, varied, realistic] = WORKLOADS.map((name) => column(name, 'ratio'));
+  const all = [...applications, ...varied, ...realistic];
+  const [perKey] = column('memory', 'ratio', ([label]) => label.includes('16-byte keys'));
+  const rows = [
+    ['a test suite under `exec`, with jest, vitest or `node --test`', suite('`exec`')],
+    ['the same with the preset', suite('preset')],
+    [
+      `application workloads, mean of ${applications.length}`,
+      `${cpu('applications')}; ${times(mean('applications', 'first round'))} just after startup`,
+    ],
+    [
+      `varied workloads, mean of ${varied.length}`,
+      `${cpu('workloads')}; at worst ${times(Math.min(...varied))}`,
+    ],
+    [
+      `all ${all.length} measured workloads`,
+      `more CPU time than Valkey in ${all.filter((ratio) => ratio < 1).length}`,
+    ],
+    ['a 16-byte key with a 32-byte value', `${times(perKey, 2)} Valkey's memory`],
+  ];
+  checkSection(t, GENERATOR, '../README.md', table(['workload', 'valkey-ts needs'], rows));
+});
+
+t.test('a published ratio is above 1 if valkey-ts is better', async (t) => {
+  const rounds = { ours: [1000, 1234, 4000], real: [500, 617, 1000] };
+  t.strictSame(rateCells(rounds), ['1,230', '617', '2.00', '2.00 to 4.00']);
+  t.strictSame(comparedCells(rounds, 'lower', 1), ['1,234.0', '617.0', '0.50']);
+  t.equal(rangeCell(rounds, 'lower'), '0.25 to 0.50');
+});
+
+t.test('an update replaces or adds its own rows, and keeps the others', async (t) => {
+  const figures = new Figures();
+  const cells = ['1.0', '2.0', '2.00'];
+  figures.set('pauses', 'BGSAVE', cells);
+  figures.set('pauses', 'a new event', cells);
+  t.throws(() => figures.set('pauses', 'BGSAVE', ['1.0']), /does not fit/);
+  const file = join(temporaryFolder(t), 'figures.json');
+  figures.save(file);
+  const replaced = tables.pauses.map((row) => (row[0] === '`BGSAVE`' ? [row[0], ...cells] : row));
+  t.strictSame(JSON.parse(readFileSync(file, 'utf8')), {
+    ...tables,
+    pauses: [...replaced, ['a new event', ...cells]],
+  });
+});
