@@ -56,7 +56,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'a full sync replaces the data during the final save',
-    seed: 6,
+    seed: 7,
     putBack: () => replace(DatasetGate, () => ({ stop() {} })),
   },
   {
@@ -94,7 +94,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'COPY drops the fields that have expired by the clock of the replay',
-    seed: 25,
+    seed: 27,
     putBack: () => {
       // A table has no clock, so the one of the command that runs stands in.
       let nowMs = 0;
@@ -116,7 +116,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     when: 'a failed propagation does not reach the replicas',
-    seed: 34,
+    seed: 42,
     putBack: () => replace(Replication, () => ({ changeLost() {} })),
   },
   {
