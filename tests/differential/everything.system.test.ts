@@ -18,7 +18,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
+import { IS_SEARCH, LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -582,6 +582,12 @@ const REGRESSIONS = [
 for (const [peer, seed, what] of REGRESSIONS)
   t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed));
 
+let selfTests = 0;
+
+/** PFSELFTEST ignores the data and takes as long as thousands of other requests, so only a search repeats it. */
+const isRepeatedSelfTest = (words: Words): boolean =>
+  !IS_SEARCH && words.length === 1 && /^pfselftest$/i.test(words[0]) && selfTests++ > 0;
+
 async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
   const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);
   const reference = await peer.start(t, settings);
@@ -636,6 +642,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
     for (let i = 0; i < COUNT / 2 && differences.length < MAX_REPORTED; i += BATCH) {
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
       const sent = requests
+        .filter((words) => !isRepeatedSelfTest(words))
         .flatMap(peer.withContext)
         .flatMap((words) =>
           peer.watches(words) ? [['WATCH', ...words], words, ['MULTI'], WATCHED_EXEC] : [words],
@@ -644,6 +651,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
       const [mine, theirs] = await Promise.all([ask(ours, sent), ask(reference.wire, sent)]);
       const real = peer.correct(theirs, sent);
       for (const [at, words] of sent.entries()) {
+        if (mine[at] === real[at]) continue;
         if (peer.excuses(words, mine[at] ?? '', real[at] ?? '')) continue;
         const shown = difference(words, mine[at] ?? '', real[at] ?? '');
         const cause = words === WATCHED_EXEC ? `WATCH, ${cut(sent[at - 2].join(' '))}, ` : '';

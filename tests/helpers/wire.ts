@@ -9,6 +9,7 @@ import net from 'node:net';
 type Argument = string | Uint8Array;
 
 const CR = 0x0d;
+const CRLF = Buffer.from('\r\n');
 
 /** Where the header line that starts at `at` ends (offset after CRLF), or -1 while it is incomplete. */
 function lineEnd(bytes: Buffer, at: number): number {
@@ -73,7 +74,7 @@ export function encodeRequest(args: readonly Argument[]): Buffer {
   const parts: Uint8Array[] = [Buffer.from(`*${args.length}\r\n`)];
   for (const arg of args) {
     const bytes = typeof arg === 'string' ? Buffer.from(arg) : arg;
-    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n'));
+    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, CRLF);
   }
   return Buffer.concat(parts);
 }
@@ -122,9 +123,18 @@ export class WireConnection {
 
   /** Writes bytes as they are (inline commands, broken requests) and awaits `replies` replies. */
   sendRaw(bytes: Uint8Array | string, replies: number): Promise<Buffer[]> {
-    const waits = Array.from({ length: replies }, () => this.wait(this.replyWaiters));
+    // One promise for all replies, because tap's async hooks make each promise expensive.
+    const all = new Promise<Buffer[]>((resolve, reject) => {
+      if (replies === 0) return resolve([]);
+      if (this.closedBy) return reject(this.closedBy);
+      const received: Buffer[] = [];
+      const add = (reply: Buffer): void => {
+        if (received.push(reply) === replies) resolve(received);
+      };
+      for (let i = 0; i < replies; i++) this.replyWaiters.push({ resolve: add, reject });
+    });
     this.socket.write(bytes);
-    return Promise.all(waits);
+    return all;
   }
 
   /** The next push message (RESP3), or the next reply that answers no request (RESP2 pub/sub). */
