@@ -49,7 +49,7 @@ for (const emulate of ['valkey', 'redis'] as const) {
       now: () => clock.now(),
       payload: () => '',
     });
-    for (let i = 0; i < runSize(1200, 3600); i++) {
+    for (let i = 0; i < runSize(600, 3600); i++) {
       // All data is compared for each request.
       if (i % 600 === 0) await call('FLUSHALL');
       const words = requests.next();

@@ -11,7 +11,7 @@ import { createServer } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
 import { needReference } from '../helpers/reference.js';
 import { comparisonOf, helpSyntax } from '../helpers/reply-comparison.js';
@@ -20,7 +20,10 @@ import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
 import { SEED } from '../helpers/seeded.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? longRunSize(100, 600));
+const COUNT = Number(process.env.COUNT ?? runSize(100, 600));
+/** A seed that once failed keeps the size at which it did. */
+const REGRESSION_COUNT = 600;
+const FACTS = storedFacts();
 const DATABASES = 4;
 const MAX_REPORTED = 6;
 const HASH = 'a'.repeat(64);
@@ -144,19 +147,19 @@ function isSameReply(ours: string, real: string, words: Words): boolean {
 }
 
 t.test(`${COUNT} users have the same rights as on Valkey, SEED=${SEED}`, (t) =>
-  compareUsers(t, SEED),
+  compareUsers(t, SEED, COUNT),
 );
 t.test('a seed that dumps an unordered set', LONG_RUN_ONLY, (t) => compareUsers(t, 20_002));
 t.test('a seed with a hexadecimal score', LONG_RUN_ONLY, (t) => compareUsers(t, 2_020_202));
 
-async function compareUsers(t, seed: number): Promise<void> {
+async function compareUsers(t, seed: number, count = REGRESSION_COUNT): Promise<void> {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);
   if (reference === null) return;
   const server = closing(t, await createServer({ seed: 1, config: { databases: DATABASES } }));
   const random = new Random(seed);
   const generator = new RequestGenerator({
     random,
-    facts: storedFacts(),
+    facts: FACTS,
     pools: {
       ...COMMON_POOLS,
       channel: oneOf('news:a', 'channel', 'b'),
@@ -167,7 +170,7 @@ async function compareUsers(t, seed: number): Promise<void> {
       // Not `1x`: the order in which Valkey finds keys differs then.
       numkeys: oneOf('1', '2', '3', '0', 'x'),
     },
-    weights: new Map(SHARED_COMMANDS.map((name) => [name, storedFacts().has(name) ? 1 : 0])),
+    weights: new Map(SHARED_COMMANDS.map((name) => [name, FACTS.has(name) ? 1 : 0])),
     templates: [
       [20, 'sort {key} by w_* get # get {key}'],
       [20, 'sort {key} by nosort store {key}'],
@@ -191,7 +194,7 @@ async function compareUsers(t, seed: number): Promise<void> {
     if (!isSameReply(found, expected, words) && reported++ < MAX_REPORTED)
       t.equal(found, expected, words.join(' '));
   };
-  for (let i = 0; i < COUNT; i++) {
+  for (let i = 0; i < count; i++) {
     const name = `u${random.int(5)}`;
     const rules = Array.from({ length: 1 + random.int(5) }, () => randomRule(random));
     await compare(admins, ['ACL', 'SETUSER', name, ...rules]);

@@ -13,7 +13,7 @@ import { Random } from '../../datatypes/random.js';
 import { createServer } from '../../server/index.js';
 import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/known-faults.js';
-import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { RawReplica } from '../helpers/raw-replica.js';
 import { needReference } from '../helpers/reference.js';
@@ -32,7 +32,9 @@ import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? longRunSize(1500, 6_000));
+const COUNT = Number(process.env.COUNT ?? runSize(1500, 6_000));
+/** A seed that once failed keeps the size at which it did. */
+const REGRESSION_COUNT = 6_000;
 const MAX_REPORTED = Number(process.env.MOST ?? 8);
 /** The largest accepted difference between two times. ms. */
 const NEAR_MS = 5_000;
@@ -223,14 +225,22 @@ const ask = async (wire: WireConnection, words: Words) =>
   (await wire.send(words.map((word) => Buffer.from(word, 'latin1')))).toString('latin1', 0, 60);
 
 t.test('the append-only file and replicas get the same commands as on Valkey', (t) =>
-  compare(t, SEED),
+  compare(t, SEED, COUNT),
 );
 t.test('a seed whose BITFIELD only lengthens a string', LONG_RUN_ONLY, (t) =>
   compare(t, 2_040_204),
 );
-t.test('a seed that mutates a timeout', LONG_RUN_ONLY, (t) => compare(t, 2_050_205));
+// It also copies bitmaps of hundreds of MB, which have no part in that bug.
+t.test('a seed that mutates a timeout', LONG_RUN_ONLY, (t) =>
+  compare(t, 2_050_205, REGRESSION_COUNT, runSize('1mb', '512mb')),
+);
 
-async function compare(t, seed: number): Promise<void> {
+async function compare(
+  t,
+  seed: number,
+  count = REGRESSION_COUNT,
+  maxString = '512mb',
+): Promise<void> {
   const settings = ['--appendonly', 'yes', '--appendfsync', 'no'];
   const reference = await needReference(t, settings);
   if (reference === null) return;
@@ -246,7 +256,10 @@ async function compare(t, seed: number): Promise<void> {
     await server.close();
     rmSync(directory, { recursive: true, force: true });
   });
-  for (const one of [wire, reference.wire]) await ask(one, ['DEBUG', 'SET-ACTIVE-EXPIRE', '0']);
+  for (const one of [wire, reference.wire]) {
+    await ask(one, ['DEBUG', 'SET-ACTIVE-EXPIRE', '0']);
+    await ask(one, ['CONFIG', 'SET', 'proto-max-bulk-len', maxString]);
+  }
   const random = new Random(seed);
   const names = [...FACTS].filter(([, { info }]) => isWrite(info[1])).map(([name]) => name);
   const here = new Set(server.engine.commands.all.map(({ fullName }) => fullName));
@@ -271,7 +284,7 @@ async function compare(t, seed: number): Promise<void> {
     /^bitfield$/i.test(name) ? `${await askBoth(['STRLEN', key])}` : null;
   /** Valkey does not propagate a BITFIELD that only lengthens its string (see docs/valkey-faults.md). */
   const lostByValkey = new Set<string>();
-  for (let i = 0; i < COUNT && differences.length < MAX_REPORTED; i++) {
+  for (let i = 0; i < count && differences.length < MAX_REPORTED; i++) {
     const words = keepInBounds(generator.next(), random);
     if (meetsKnownFault(words) || usesNewerSyntax(words) || waitsLong(words)) continue;
     const lengthBefore = await bitfieldLength(words);
@@ -301,7 +314,7 @@ async function compare(t, seed: number): Promise<void> {
     replicas[i]?.close();
   }
   const [mine = [], other = []] = streams;
-  t.ok(mine.length > COUNT / 10, `${mine.length} requests are in the stream`);
+  t.ok(mine.length > count / 10, `${mine.length} requests are in the stream`);
   const at = mine.findIndex((words, i) => !same([words], [other[i] ?? []]));
   t.equal(
     at,

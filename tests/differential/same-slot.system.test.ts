@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { createCluster } from '../../server/index.js';
 import { closing } from '../helpers/closing.js';
-import { longRunSize } from '../helpers/long-run.js';
+import { runSize } from '../helpers/long-run.js';
 import { needVersion } from '../helpers/reference.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
@@ -86,7 +86,7 @@ async function compare(t: Test, version: string, mayCallsCross: boolean) {
     ],
   ];
   const seen = new Set<string>();
-  for (let i = 0; i < longRunSize(3000, 20_000); i += CASES_PER_BATCH) {
+  for (let i = 0; i < runSize(3000, 20_000); i += CASES_PER_BATCH) {
     const cases = Array.from({ length: CASES_PER_BATCH }, () => oneOf(random, ways)());
     const requests = [['FLUSHALL'], ...cases.flat()];
     const [ours, ofNode, theirs] = await Promise.all(

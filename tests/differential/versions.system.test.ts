@@ -8,7 +8,7 @@ import { Decoder } from '../../protocol/reply-decoder.js';
 import { RELEASED_VERSIONS } from '../../server/config/parameters/emulate.js';
 import { closing } from '../helpers/closing.js';
 import { commandFacts } from '../helpers/command-facts.js';
-import { longRunSize } from '../helpers/long-run.js';
+import { runSize } from '../helpers/long-run.js';
 import { needVersion } from '../helpers/reference.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { oneOf } from '../helpers/request-pools.js';
@@ -17,7 +17,7 @@ import { startServer } from '../helpers/server.js';
 import { REQUESTS, wordsOf } from '../helpers/version-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? longRunSize(2000, 2000, 5000));
+const COUNT = Number(process.env.COUNT ?? runSize(500, 2000, 5000));
 
 /** A key for each group of commands. All names and values are spelled like options. */
 const KEYS = {

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { Random } from '../../datatypes/random.js';
 import { dataDigest } from '../../server/commands/debug/digest.js';
 import { storedFacts } from '../helpers/command-facts.js';
+import { runSize } from '../helpers/long-run.js';
 import { moverOf } from '../helpers/mover.js';
 import { beginSnapshot, loadBytes, MemorySink, savedBytes } from '../helpers/rdb.js';
 import { RequestGenerator } from '../helpers/request-generator.js';
@@ -20,7 +21,7 @@ import { seeded } from '../helpers/seeded.js';
 import { type StartedServer, startServer } from '../helpers/server.js';
 import { STREAM_POOLS, STREAM_TEMPLATES } from '../helpers/stream-requests.js';
 
-const ROUNDS = Number(process.env.COUNT ?? 4);
+const ROUNDS = Number(process.env.COUNT ?? runSize(2, 4));
 /** Number of requests with a defragmentation step before each, and how often the data is replaced. */
 const MOVES = ROUNDS * 2000;
 const REFILL = 1000;

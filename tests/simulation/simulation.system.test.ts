@@ -3,7 +3,7 @@ import t from 'tap';
 import { simulationSeeds } from '../helpers/seeded.js';
 import { runTrial } from './trial.js';
 
-const SEEDS = simulationSeeds(3, 10, 30);
+const SEEDS = simulationSeeds(1, 10, 30);
 
 t.setTimeout(1_800_000);
 

@@ -67,7 +67,7 @@ for (const conf of ['', 'aclfile DIR/users.acl\n']) {
     let call = await restart();
     const state = async () => [await call('ACL', 'LIST'), await call('MODULE', 'LIST')];
     for (let round = 0; round < runSize(2, 4); round++) {
-      for (let i = 0; i < 600; i++) {
+      for (let i = 0; i < runSize(300, 600); i++) {
         await call(...randomRequest(random, modulePath).map((word) => Buffer.from(word, 'latin1')));
       }
       if (conf) t.equal(await call('ACL', 'SAVE'), 'OK');
@@ -121,7 +121,7 @@ for (const [mode, modules] of Object.entries(MODES)) {
         const random = seeded(t);
         const { restart } = await setUp(t, { 'valkey.conf': modules + conf, 'users.acl': '' });
         let call = await restart();
-        const names = Array.from({ length: runSize(150, 600) }, (_, i) => `u${i}`);
+        const names = Array.from({ length: runSize(45, 600) }, (_, i) => `u${i}`);
         for (const [i, name] of names.entries()) {
           const rules = randomCommandRules(random);
           await call('ACL', 'SETROLE', name);

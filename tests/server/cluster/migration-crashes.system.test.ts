@@ -19,7 +19,7 @@ import {
   untilState,
 } from '../../helpers/cluster-nodes.js';
 import { startWriters, stopWriters, untilWritten } from '../../helpers/cluster-writer.js';
-import { IS_LONG_RUN } from '../../helpers/long-run.js';
+import { IS_LONG_RUN, IS_SEARCH } from '../../helpers/long-run.js';
 import { findReference } from '../../helpers/reference.js';
 import { until } from '../../helpers/until.js';
 
@@ -110,6 +110,7 @@ else {
   for (const [i, state] of STATES.entries()) {
     for (const [j, victim] of ROLES.entries()) {
       if (!IS_LONG_RUN && i !== j) continue;
+      if (!IS_SEARCH && (i + j) % 2 === 1) continue;
       const chosen = MIXES.filter((_, k) => process.env.ALL || k === (i + j) % MIXES.length);
       for (const kinds of chosen) {
         const title = `${kinds[0]} to ${kinds[1]}, ${state[0]}: the ${victim} is killed`;

@@ -8,7 +8,7 @@ import { appliesTo, FAULTS, type Outcome, type Run } from './trial.js';
 
 const { SWEEP } = process.env;
 /** The ordinary run takes every so many runs. A prime, so that successive calls get different faults. */
-const STRIDE = 37;
+const STRIDE = 73;
 const SHOWN_FINDINGS = 3;
 /** The runner's time limit applies to each test. */
 const PARTS = IS_FULL_RUN ? 8 : 1;

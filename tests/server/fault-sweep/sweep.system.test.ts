@@ -18,13 +18,13 @@ const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
 
-/** One run for each moment, except in the variants for timing, and those that have found a bug. */
+/** The runs that have found a bug, and one for each other moment, except in the variants for timing. */
 function sample(): Run[] {
   const momentOf = ({ moment, operation }: Run) => `${operation} ${moment}`;
   const usual = RUNS.filter(({ operation }) => !OPERATIONS[operation].hasOnlyFailovers);
   const picked = [...new Set(usual.map(momentOf))].map((moment, i) => {
     const runs = RUNS.filter((run) => momentOf(run) === moment);
-    return runs[(i * STRIDE) % runs.length];
+    return runs.find(({ name }) => ONCE_FAILED.includes(name)) ?? runs[(i * STRIDE) % runs.length];
   });
   return RUNS.filter((run) => picked.includes(run) || ONCE_FAILED.includes(run.name));
 }

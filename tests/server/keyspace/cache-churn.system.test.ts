@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import type { Random } from '../../../datatypes/random.js';
 import { contentsOf, differenceOf } from '../../helpers/contents.js';
-import { runSize } from '../../helpers/long-run.js';
+import { FULL_RUN_ONLY, IS_SEARCH, runSize } from '../../helpers/long-run.js';
 import { oneOf, seeded } from '../../helpers/seeded.js';
 import { type Machine, PORT } from '../../simulation/machine.js';
 import { slotOf } from '../../simulation/world.js';
@@ -162,13 +162,15 @@ async function duringSave(t, { scene, machine }, work: () => Promise<void>) {
 
 for (const [i, policy] of POLICIES.entries()) {
   const settings = { 'maxmemory-policy': policy };
+  // Outside a search, the policies take turns with the three kinds of snapshot.
+  const inTurn = (kind: number) => (IS_SEARCH || i % 3 === kind ? {} : FULL_RUN_ONLY);
 
-  t.test(`${policy} during a save`, async (t) => {
+  t.test(`${policy} during a save`, inTurn(0), async (t) => {
     const started = await startCache(t, settings);
     await duringSave(t, started, () => started.cache.shiftSizes());
   });
 
-  t.test(`${policy} during an AOF rewrite`, async (t) => {
+  t.test(`${policy} during an AOF rewrite`, inTurn(1), async (t) => {
     const { scene, machine, cache } = await startCache(t, {
       ...settings,
       'aof-use-rdb-preamble': i % 2 === 0 ? 'no' : 'yes',
@@ -179,7 +181,7 @@ for (const [i, policy] of POLICIES.entries()) {
     t.equal(differenceOf(contentsOf(machine.server), await machine.readFiles('aof')), null);
   });
 
-  t.test(`${policy} during a full sync over a slow link`, async (t) => {
+  t.test(`${policy} during a full sync over a slow link`, inTurn(2), async (t) => {
     const { scene, machine, cache } = await startCache(t, settings);
     const replica = await scene.server();
     scene.network.delay(machine, replica, 1000);

@@ -8,7 +8,7 @@ import { ReplyError } from '../../../protocol/reply-decoder.js';
 import { dataDigest } from '../../../server/commands/debug/digest.js';
 import { createServer, type ValkeyServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
-import { LONG_RUN_ONLY } from '../../helpers/long-run.js';
+import { LONG_RUN_ONLY, runSize } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startProgram, temporaryFolder } from '../../helpers/program.js';
 import { seeded } from '../../helpers/seeded.js';
@@ -306,43 +306,39 @@ t.test('the server does not start with a damaged file', async (t) => {
   t.matchStrict(await refuses(`${set}${request('MULTI')}`, { 'aof-load-truncated': 'no' }), failed);
 });
 
-t.test(
-  'a file cut at any byte of its last 4 KB loads up to there, or is refused',
-  LONG_RUN_ONLY,
-  async (t) => {
-    const dir = temporaryFolder(t);
-    const server = await startAppending(t, dir, { 'aof-use-rdb-preamble': 'no' });
-    const file = join(folderOf(dir), 'appendonly.aof.1.incr.aof');
-    const units: string[] = [];
-    for (let i = 0; units.join('').length < 4096; i++) {
-      const push = request('RPUSH', 'list', `${i}`.repeat(1 + (i % 30)));
-      units.push(i % 5 === 0 ? request('MULTI') + push + request('EXEC') : push);
-    }
-    const text = units.join('');
-    const ends = units.map((_, i) => units.slice(0, i + 1).join('').length);
-    let wrong = 0;
-    for (let size = 0; size <= text.length; size++) {
-      // Some disks take long to truncate a file.
-      rmSync(file, { force: true });
-      writeFileSync(file, text.slice(0, size));
-      await server.call('DEBUG', 'LOADAOF');
-      const whole = ends.filter((end) => end <= size).length;
-      if ((await server.call('LLEN', 'list')) !== whole) wrong++;
-    }
-    t.equal(wrong, 0, 'all complete commands are loaded');
-    await server.call('CONFIG', 'SET', 'aof-load-truncated', 'no');
-    for (let size = text.length - 1024; size <= text.length; size++) {
-      rmSync(file, { force: true });
-      writeFileSync(file, text.slice(0, size));
-      const loaded = await server.call('DEBUG', 'LOADAOF').then(
-        () => true,
-        (error: unknown) => !(error instanceof ReplyError),
-      );
-      if (loaded !== ends.includes(size)) wrong++;
-    }
-    t.equal(wrong, 0, 'only complete files are loaded with aof-load-truncated no');
-  },
-);
+t.test('a file cut at any byte loads up to there, or is refused', LONG_RUN_ONLY, async (t) => {
+  const dir = temporaryFolder(t);
+  const server = await startAppending(t, dir, { 'aof-use-rdb-preamble': 'no' });
+  const file = join(folderOf(dir), 'appendonly.aof.1.incr.aof');
+  const units: string[] = [];
+  for (let i = 0; units.join('').length < runSize(1024, 4096); i++) {
+    const push = request('RPUSH', 'list', `${i}`.repeat(1 + (i % 30)));
+    units.push(i % 5 === 0 ? request('MULTI') + push + request('EXEC') : push);
+  }
+  const text = units.join('');
+  const ends = units.map((_, i) => units.slice(0, i + 1).join('').length);
+  let wrong = 0;
+  for (let size = 0; size <= text.length; size++) {
+    // Some disks take long to truncate a file.
+    rmSync(file, { force: true });
+    writeFileSync(file, text.slice(0, size));
+    await server.call('DEBUG', 'LOADAOF');
+    const whole = ends.filter((end) => end <= size).length;
+    if ((await server.call('LLEN', 'list')) !== whole) wrong++;
+  }
+  t.equal(wrong, 0, 'all complete commands are loaded');
+  await server.call('CONFIG', 'SET', 'aof-load-truncated', 'no');
+  for (let size = text.length - 1024; size <= text.length; size++) {
+    rmSync(file, { force: true });
+    writeFileSync(file, text.slice(0, size));
+    const loaded = await server.call('DEBUG', 'LOADAOF').then(
+      () => true,
+      (error: unknown) => !(error instanceof ReplyError),
+    );
+    if (loaded !== ends.includes(size)) wrong++;
+  }
+  t.equal(wrong, 0, 'only complete files are loaded with aof-load-truncated no');
+});
 
 t.test('zeros at the end of a file are cut off, wherever they begin', async (t) => {
   const set = request('SET', 'a', '1');

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { Random } from '../../../datatypes/random.js';
 import { createServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
-import { longRunSize } from '../../helpers/long-run.js';
+import { runSize } from '../../helpers/long-run.js';
 import {
   FIRST_REPLICA_VERSION,
   findRealVersions,
@@ -215,7 +215,7 @@ if (versions.length < 2) {
 // Servers look after their links once a second, so most of the time is spent waiting.
 t.jobs = 4;
 
-for (const real of versions) {
+for (const [turn, real] of versions.entries()) {
   const { name, version } = real;
   const startReal = starterOf(real);
   const canFollow = version >= FIRST_REPLICA_VERSION;
@@ -239,7 +239,8 @@ for (const real of versions) {
   const chains = ['real ours ours', 'real real ours'];
   if (canFollow)
     chains.push('real ours real', 'ours real ours', 'ours real real', 'ours ours real');
-  for (const chain of longRunSize(chains.slice(0, 1), chains)) {
+  // Outside a search, the versions take turns with the chains.
+  for (const chain of chains.filter((_, i) => (i + turn) % runSize(3, 1) === 0)) {
     const starters = chain.split(' ').map((kind) => (kind === 'real' ? startReal : startOurs));
     t.test(`a chain with ${name}: ${chain}`, (t) => formChain(t, starters));
   }

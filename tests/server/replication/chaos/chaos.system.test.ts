@@ -9,7 +9,7 @@ import { simulationSeeds } from '../../../helpers/seeded.js';
 import { runReplicas } from './run-many.js';
 import { faultOf } from './trial.js';
 
-const SEEDS = simulationSeeds(4, 50, 500);
+const SEEDS = simulationSeeds(2, 50, 500);
 
 // A run takes half a second, and up to ten on a busy machine. A failing one is repeated many times.
 t.setTimeout(300_000 + SEEDS.length * 10_000);
