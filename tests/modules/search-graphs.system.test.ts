@@ -192,7 +192,7 @@ t.test('a missing, damaged, unknown or foreign graph is built anew', async (t) =
   for (const [given, reason] of [
     [[]],
     [split(savedBytes(other.engine)).pieces],
-    [changed(0, 2), 'its version 2 is unknown'],
+    [changed(0, 3), 'its version 3 is unknown'],
     [changed(100, ~pieces[0][100]), 'its checksum is wrong'],
     [[Buffer.alloc(0), Buffer.alloc(3)], 'it has an invalid number'],
   ]) {
@@ -204,6 +204,21 @@ t.test('a missing, damaged, unknown or foreign graph is built anew', async (t) =
     t.equal(await recallOf(server, [draw(server.random)]), 1);
   }
 });
+
+t.test(
+  'an index that is created again with a higher EF_CONSTRUCTION gets a new graph',
+  async (t) => {
+    const server = await startFilled(t, 200);
+    const { pieces } = split(savedBytes(server.engine));
+    await server.call('FT.DROPINDEX', 'graph');
+    const options = 'TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 4 EF_CONSTRUCTION 200';
+    await server.call(...wordsOf(`FT.CREATE graph SCHEMA v VECTOR HNSW 10 ${options}`));
+    finish(server.index().complete());
+    t.strictSame(server.load(fileWith(split(savedBytes(server.engine)).head, pieces)), [
+      `Linking 200 vectors, because there is no ${OF_FIELD}`,
+    ]);
+  },
+);
 
 t.test('a graph is written in small pieces, and one damaged piece costs only a part', async (t) => {
   const server = await startFilled(t, 5000, { m: 16 });

@@ -5,7 +5,7 @@
  *
  * | part   | contents                                                                                            |
  * | ------ | --------------------------------------------------------------------------------------------------- |
- * | header | the database, the index's name, the field's alias, its metric, DIM and M, and the entry's number    |
+ * | header | the database, the index, the field's alias, metric, DIM, M and EF_CONSTRUCTION, the entry's number  |
  * | node   | its number, the 8 bytes of `fingerprintOf` its vector, its level, and a list for each layer from 0 |
  * | list   | its length, and the numbers of the neighbors                                                        |
  *
@@ -24,7 +24,7 @@ import {
   type SavedGraph,
 } from '../vector/saved-graph.js';
 
-const VERSION = 1;
+const VERSION = 2;
 const PIECE_BYTES = 32 * 1024;
 const CHECKSUM_BYTES = 8;
 /** No random number of 53 bits draws a higher one. */
@@ -55,7 +55,8 @@ export function* writeGraph(
   out.length(VERSION);
   out.length(header.database);
   for (const text of [header.index, header.alias, header.metric]) out.string(latin1(text));
-  for (const number of [header.dimensions, header.m, graph.entry]) out.length(number);
+  for (const number of [header.dimensions, header.m, header.efConstruction, graph.entry])
+    out.length(number);
   const headerBytes = out.size;
   for (let node = 0, end = nodes.capacity; node < end; node++) {
     const level = links.levelOf(node);
@@ -108,6 +109,7 @@ export class PieceReader {
       metric: this.text(),
       dimensions: this.number(),
       m: this.number(),
+      efConstruction: this.number(),
     };
     this.entry = this.number(MAX_NODE);
   }

@@ -28,8 +28,16 @@ function graphFieldsOf(owner: SearchIndex): GraphField[] {
   const { database, schema } = owner;
   return schema.fields.flatMap((field) => {
     if (field.type !== 'VECTOR' || field.algorithm !== 'HNSW') return [];
-    const { alias, dimensions, m, metric } = field;
-    const header = { database: database.id, index: schema.name, alias, metric, dimensions, m };
+    const { alias, dimensions, efConstruction, m, metric } = field;
+    const header = {
+      database: database.id,
+      index: schema.name,
+      alias,
+      metric,
+      dimensions,
+      m,
+      efConstruction,
+    };
     return { owner, vectors: owner.field<VectorFieldIndex>(alias).vectors.index, header };
   });
 }

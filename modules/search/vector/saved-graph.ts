@@ -23,6 +23,7 @@ export interface GraphShape {
   readonly metric: string;
   readonly dimensions: number;
   readonly m: number;
+  readonly efConstruction: number;
 }
 
 /** A hash of a vector's bits, as a byte string. It is part of the format. A collision only costs one node good links. */
@@ -71,9 +72,14 @@ export class SavedGraph {
     this.nodes = new DocumentColumn(keyspace.arena, 'doubles');
   }
 
-  fits({ dimensions, m, metric }: GraphShape): boolean {
+  fits({ dimensions, efConstruction, m, metric }: GraphShape): boolean {
     const { shape } = this;
-    return shape.metric === metric && shape.dimensions === dimensions && shape.m === m;
+    return (
+      shape.metric === metric &&
+      shape.dimensions === dimensions &&
+      shape.m === m &&
+      shape.efConstruction === efConstruction
+    );
   }
 
   has(number: number): boolean {
