@@ -470,6 +470,7 @@ const FILE_USERS = {
     'server/config/file.ts',
     'server/in-process/report/',
     'server/log/',
+    'server/program/exec/output-tail.ts',
     'server/program/standard-streams.ts',
     'server/program/syslog.ts',
   ],

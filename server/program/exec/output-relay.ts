@@ -1,5 +1,6 @@
 /**
- * Passes the command's output on, and keeps its end for the report. A terminal is left to the command.
+ * Passes the command's output on, and keeps its end for the report. A terminal is left to the command. So is a file that can be
+ * read back, because a program that exits early loses what a pipe has not taken yet.
  *
  * The command writes to a named pipe where one can be made. Node's own pipes are sockets, on which `> /dev/stderr` fails.
  */
@@ -24,12 +25,18 @@ const MAX_POLL_MS = 20;
 export class OutputRelay {
   readonly tail = new OutputTail();
   readonly stdio: StdioOptions;
+  private readonly files: OutputFile[] = [];
   private readonly streams: readonly RelayedStream[];
 
   /** @param run - The directory for the pipes. */
   constructor(run: string) {
-    const open = (name: StreamName) =>
-      isatty(DESCRIPTORS[name]) ? undefined : new RelayedStream(name, run, this.tail);
+    const open = (name: StreamName) => {
+      if (isatty(DESCRIPTORS[name])) return undefined;
+      const file = reopenFile(name);
+      if (file === null) return new RelayedStream(name, run, this.tail);
+      this.files.push(file);
+      return undefined;
+    };
     const stdout = open('stdout');
     // After `2>&1`, only a single pipe keeps the order of the two streams.
     const stderr = stdout?.target !== 'pipe' && haveOneDestination() ? stdout : open('stderr');
@@ -48,6 +55,11 @@ export class OutputRelay {
   /** Call it when the command has exited. Waits for a slow reader, as the command would have, but not after a signal. */
   async finish(): Promise<void> {
     await Promise.all(this.streams.map((stream) => stream.finish()));
+    try {
+      for (const { name, reader, start } of this.files) this.tail.addFile(name, reader, start);
+    } catch (error) {
+      this.tail.add('', Buffer.from(`valkey-ts: cannot read the output: ${error}\n`));
+    }
   }
 }
 
@@ -124,6 +136,24 @@ class RelayedStream {
     if (this.pipe?.spareReader === undefined) return;
     closeSync(this.pipe.spareReader);
     this.pipe.spareReader = undefined;
+  }
+}
+
+interface OutputFile {
+  readonly name: StreamName;
+  readonly reader: number;
+  /** Its size before the command. */
+  readonly start: number;
+}
+
+/** Null unless the stream is a readable file, on a system with /proc. */
+function reopenFile(name: StreamName): OutputFile | null {
+  try {
+    const stats = fstatSync(DESCRIPTORS[name]);
+    if (!stats.isFile()) return null;
+    return { name, reader: openSync(`/proc/self/fd/${DESCRIPTORS[name]}`, 'r'), start: stats.size };
+  } catch {
+    return null;
   }
 }
 

@@ -1,4 +1,5 @@
 /** The end of what a command has written to its two streams. */
+import { fstatSync, readSync } from 'node:fs';
 import Denque from 'denque';
 
 const MAX_BYTES = 256 * 1024;
@@ -21,6 +22,15 @@ export class OutputTail {
     this.keptBytes += earlier.length + end;
     while (this.keptBytes - (this.parts.peekFront()?.length ?? 0) >= MAX_BYTES)
       this.keptBytes -= this.parts.shift()?.length ?? 0;
+  }
+
+  /** Adds what a file has from the offset `start` on. */
+  addFile(stream: string, descriptor: number, start: number): void {
+    const { size } = fstatSync(descriptor);
+    const from = Math.max(start, size - MAX_BYTES);
+    const bytes = Buffer.alloc(Math.max(0, size - from));
+    this.totalBytes += from - start;
+    this.add(stream, bytes.subarray(0, readSync(descriptor, bytes, 0, bytes.length, from)));
   }
 
   /** A truncated text begins with a whole line, or well after the cut, which may have split a secret. */

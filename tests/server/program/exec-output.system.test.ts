@@ -44,6 +44,17 @@ t.test('without mkfifo, and without line breaks', async (t) => {
   t.matchStrict(outputIn(cwd, 'node').text, /^x{200000,262141}end$/);
 });
 
+t.test(
+  'a file stays one, because Node would drop what a pipe has not taken at its exit',
+  async (t) => {
+    const { cwd, run } = project(t, { log: 'earlier\n' });
+    const script = `node -e 'console.log("x".repeat(2e5)); process.exit(1)'`;
+    await run(nested('"$@" >>log', script), ENV);
+    t.equal(readFileSync(join(cwd, 'log')).length, 200_009);
+    t.ok(outputIn(cwd).text === `${'x'.repeat(2e5)}\n`);
+  },
+);
+
 t.test('a stalled reader stops the writer, but neither the server nor a signal', async (t) => {
   const { cwd, start } = project(t);
   const script = `printf prompt; read answer; (head -c 20000000 /dev/zero && touch written) &
@@ -70,7 +81,7 @@ t.test('a reader that leaves ends the writer', async (t) => {
 t.test('a descendant neither delays the exit nor loses its output', async (t) => {
   const { cwd, run } = project(t);
   const script = '(read line <gate; echo "$line") & echo first; exit 1';
-  await run(nested('mkfifo gate; "$@" >log; echo later >gate', script), ENV);
+  await run(nested('mkfifo gate; { "$@"; echo later >gate; } | cat >log', script), ENV);
   await untilReply(() => readFileSync(join(cwd, 'log'), 'utf8'), /^first\nlater\n$/);
   t.equal(outputIn(cwd).text, 'first\n');
   const endless = nested('"$@" >/dev/null; kill $(cat pid)', 'yes & echo $! >pid');
