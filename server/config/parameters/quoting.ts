@@ -2,8 +2,6 @@
 
 import { splitWords as splitInline } from '../../../protocol/split-words.js';
 
-export { quoted } from '../../../protocol/split-words.js';
-
 /**
  * Splits a line into words by the rules of inline requests; see `splitWords` in protocol/split-words.ts.
  *

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { fromByteString, untilZero } from '../../../protocol/bytes/bytes.js';
+import { quoted } from '../../../protocol/split-words.js';
 import { codeOf } from '../../../protocol/thrown.js';
-import { quoted } from '../../config/parameters/quoting.js';
 import { PROGRAM_NAME } from '../../context/own-files.js';
 import { PACKAGE_VERSION, VERSION } from '../../context/version.js';
 import { type Address, DEFAULT_PORT } from '../../redirect/address.js';

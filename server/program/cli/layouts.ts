@@ -1,6 +1,6 @@
 /** The output formats of valkey-cli. Each turns the elements of one reply into a byte string. */
 import type { ReplyElement, ReplyStreamVisitor } from '../../../protocol/reply-stream.js';
-import { quoted } from '../../config/parameters/quoting.js';
+import { quoted } from '../../../protocol/split-words.js';
 
 export interface ReplyLayout extends ReplyStreamVisitor {
   /** The text so far. The caller may remove what it has printed. */
