@@ -13,6 +13,7 @@ type Tell = (text: string) => void;
 
 /** A client may retry forever, so failures are also reported while the command runs. */
 const CHECK_INTERVAL_MS = 5000;
+const MAX_WARNINGS = 3;
 const MAX_NAMED_ADDRESSES = 10;
 /** The exit code of a shell that cannot find a program. Higher ones stand for signals. */
 const NOT_FOUND = 127;
@@ -27,7 +28,7 @@ export class Hints {
   private readonly tell: Tell;
   private readonly toldAddresses = new Set<string>();
   private hasToldOfLogin = false;
-  private hasToldWarning = false;
+  private readonly toldWarnings = new Set<string>();
   private hadClient = false;
 
   constructor(run: string, tell: Tell) {
@@ -35,7 +36,7 @@ export class Hints {
     let earlier: string[] = [];
     const check = () => {
       const events = readEvents(run);
-      this.tellWarning(events);
+      this.tellWarnings(events);
       const failing = unreachableIn(events);
       this.tellUnreachable(failing.filter((address) => earlier.includes(address)));
       earlier = failing;
@@ -76,7 +77,7 @@ export class Hints {
     code: number,
   ): void {
     this.tellUnreachable(unreachableIn(events));
-    this.tellWarning(events);
+    this.tellWarnings(events);
     const wasUsed =
       this.hadClient ||
       this.clients.length > 0 ||
@@ -86,7 +87,7 @@ export class Hints {
     if (missing.length > 0)
       this.tell(`PATH has no ${missing.join(' or ')}. If the command needs that, add --programs`);
     // A command that fails has its own message, and may not have come as far as connecting.
-    if (wasUsed || code !== 0 || this.hasToldWarning || this.toldAddresses.size > 0) return;
+    if (wasUsed || code !== 0 || this.toldWarnings.size > 0 || this.toldAddresses.size > 0) return;
     this.tell(
       listening === undefined
         ? 'no client connected. If the command ignores REDIS_URL, use --listen, and list addresses other than localhost:6379 in valkey-ts.config.json'
@@ -94,11 +95,13 @@ export class Hints {
     );
   }
 
-  private tellWarning(events: readonly RunEvent[]): void {
-    const warning = events.find((event) => event.kind === 'warning');
-    if (warning === undefined || this.hasToldWarning) return;
-    this.hasToldWarning = true;
-    this.tell(warning.text);
+  private tellWarnings(events: readonly RunEvent[]): void {
+    const told = this.toldWarnings;
+    for (const event of events) {
+      if (event.kind !== 'warning' || told.has(event.text) || told.size === MAX_WARNINGS) continue;
+      told.add(event.text);
+      this.tell(event.text);
+    }
   }
 
   private tellUnreachable(addresses: readonly string[]): void {
