@@ -44,6 +44,8 @@ const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.
 
 /** See server/testing/loading/loader.ts. */
 const LOADER = "require('./loader.cjs')";
+const WRAPPER_ARGUMENTS =
+  "'use strict'; const WRAPPER_ARGUMENTS = typeof arguments === 'object' ? [...arguments] : [];";
 const REJECT_BUNDLING = `${LOADER}.rejectBundling();\n`;
 /** jest hands a test's mocks of Node's modules to every file that it loads. */
 const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !process.versions.bun) {
@@ -149,7 +151,12 @@ function bundleLoaders(build, options, define) {
       external: ['./*.cjs', '@jest/globals'],
     });
   return Promise.all([
-    build({ ...options, entryPoints: [loader('loader')], banner: {}, external: ['./*.cjs'] }),
+    build({
+      ...options,
+      entryPoints: [loader('loader')],
+      banner: { js: WRAPPER_ARGUMENTS },
+      external: ['./*.cjs'],
+    }),
     bundle(['built-ins', 'drop-in', 'library'].map(loader)),
     bundle([loader('register')], REJECT_BUNDLING),
     bundle([loader('engine'), 'server/redirect/preload.ts'], COPY_BUILT_INS),

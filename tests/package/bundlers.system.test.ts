@@ -98,3 +98,12 @@ t.test('before Node 20.16, only an ES module without `require` needs a setting',
   build(TOOLS['esbuild, ES module'], 'main.mjs');
   t.throws(() => start(project, ...older), /Error: valkey-ts cannot be bundled as an ES module/);
 });
+
+t.test('a custom loader with a bare `module` object is not taken for a bundle', async (t) => {
+  const code = `const file = path.resolve('node_modules/valkey-ts/dist/package/loader.cjs');
+    const [bare, names] = [{ exports: {} }, ['module', 'require', '__filename']];
+    vm.compileFunction(fs.readFileSync(file, 'utf8'), names)(bare, require('module').createRequire(file), file);
+    bare.exports.load('./drop-in.cjs');
+    String(bare.exports.isEmbedded())`;
+  t.equal(run(project, process.execPath, '-p', code), 'false\n');
+});

@@ -7,8 +7,13 @@
  */
 import { type EmbeddedFiles, embeddedRequire } from './embedded-require.js';
 
-const ownProperty = (name: string): unknown => Reflect.get(module, name);
-const IS_BUNDLED = !/[\\/]loader\.cjs$/.test(`${ownProperty('filename')}`);
+/** The arguments of the function that CommonJS puts around this file, in an order that differs between loaders. The build sets it. */
+declare const WRAPPER_ARGUMENTS: readonly unknown[];
+
+const IS_BUNDLED = !WRAPPER_ARGUMENTS.some(
+  (one) => typeof one === 'string' && /[\\/]package[\\/]loader\.cjs$/.test(one),
+);
+const ownRequire = WRAPPER_ARGUMENTS.find((one) => typeof one === 'function' && 'resolve' in one);
 
 const HOW_TO_EXCLUDE = `Keep it out of the bundle:
   esbuild    --external:valkey-ts
@@ -21,8 +26,7 @@ let loadEmbedded: ((file: string) => unknown) | undefined;
 
 export function load(file: string): unknown {
   try {
-    if (!IS_BUNDLED && !loadEmbedded)
-      return (ownProperty('require') as NodeJS.Require).call(module, file);
+    if (!IS_BUNDLED && !loadEmbedded) return (ownRequire as NodeJS.Require)(file);
   } catch (error) {
     // Tools that deploy only the files in use, such as Next's standalone output, see what a bundler sees.
     const { code, message } = error as NodeJS.ErrnoException;
