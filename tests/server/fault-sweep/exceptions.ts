@@ -8,8 +8,12 @@ import { TAGS } from './workload.js';
 const hasLogged = ({ log }: Outcome, text: string) => log.some((line) => line.includes(text));
 const wasPromoted = (outcome: Outcome, name = '') =>
   hasLogged(outcome, `${name}: Setting secondary replication ID`);
+/** In a Sentinel failover, the primary has failed before the fault is injected. */
 const isPlanned = ({ run }: Outcome) =>
-  run.fault === 'failover' && run.cut === 'nothing' && run.victim.endsWith('-replica');
+  run.operation !== 'Sentinel failover' &&
+  run.fault === 'failover' &&
+  run.cut === 'nothing' &&
+  run.victim.endsWith('-replica');
 const isLoss = (finding: string) => /^(lost|unconfirmed):/.test(finding);
 
 export const EXCEPTIONS: Record<string, (outcome: Outcome, finding: string) => boolean> = {
