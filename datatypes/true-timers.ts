@@ -23,6 +23,14 @@ export const elapsedNow = BUN_FAKES?.elapsedMs.bind(BUN_FAKES) ?? now.bind(perfo
 /** A timer that is later than this was held up by work on this thread. */
 const LATE_MS = 5;
 
+/** Long enough to matter to a timeout, and rare enough that a busy server's timers do not always wait twice. */
+const STALL_MS = 500;
+
+/** In one iteration a waiting connection is accepted, in the next it is read. */
+function afterInput(task: () => void): void {
+  nextIteration(() => nextIteration(task));
+}
+
 /**
  * Runs `task` after `delayMs`. If this thread was busy at that time, what has arrived meanwhile is read first: Node runs
  * timers before I/O, and a timeout would blame a peer whose answer is waiting in the socket.
@@ -40,8 +48,10 @@ export function startTimer(
   let isWanted = true;
   const due = () => {
     if (elapsedNow() < lateFromMs) return task(false);
-    // In one iteration a waiting connection is accepted, in the next it is read.
-    nextIteration(() => nextIteration(() => isWanted && task(true)));
+    const stalledFromMs = elapsedNow() + STALL_MS;
+    const run = () => isWanted && task(true);
+    // One of the requests that are read first may stall the thread again.
+    afterInput(() => (elapsedNow() < stalledFromMs ? run() : afterInput(run)));
   };
   const cancel = startNodeTimer(due, delayMs, keepsAlive);
   return () => {

@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
+import { blockThread } from '../../datatypes/event-loop.js';
+import { startTimer } from '../../datatypes/true-timers.js';
 import { callerAt, startWithHttp } from '../helpers/http.js';
 import { untilReply } from '../helpers/until.js';
 
@@ -28,3 +30,24 @@ t.test('probes, clients and replicas that wrote during a stall stay connected', 
   t.equal(pong, 'PONG');
   t.notMatch(primary.program.stdout(), /timedout replica/);
 });
+
+t.test(
+  'a timer that is already late also waits for what arrives during a second stall',
+  async (t) => {
+    const server = net.createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const sender = net.connect(server.address().port, '127.0.0.1');
+    const [[receiver]] = await Promise.all([once(server, 'connection'), once(sender, 'connect')]);
+    t.teardown(() => void [sender.destroy(), receiver.destroy(), server.close()]);
+    const stall = () => {
+      sender.write('x');
+      blockThread(600);
+    };
+    const bytesRead = await new Promise((resolve) => {
+      setTimeout(() => setImmediate(() => setImmediate(stall)), 1);
+      startTimer(() => resolve(receiver.bytesRead), 1, true);
+      blockThread(200);
+    });
+    t.equal(bytesRead, 1);
+  },
+);
