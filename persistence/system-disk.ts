@@ -1,6 +1,7 @@
 /** The operating system's disk. */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
+import { blockThread, onExit } from '../datatypes/event-loop.js';
 import { codeOf } from '../protocol/thrown.js';
 import {
   type Disk,
@@ -17,6 +18,8 @@ import { isSpecialFile } from './special-file.js';
 const MAX_BYTES_AT_ONCE = 2 ** 30;
 /** Further files that cannot be deleted are left to the next startup. */
 const MAX_UNDELETED = 100;
+/** How long an exit waits for another thread to create an unwanted file. It cannot see whether that has failed. */
+const MAX_CREATION_MS = 2000;
 
 /** Errors of opening a folder that mean "not on this system", or "not without permission to list it". */
 const FOLDER_CANNOT_BE_OPENED = ['EISDIR', 'EACCES'];
@@ -30,6 +33,8 @@ const UNSYNCABLE_FOLDER: DiskFolder = { sync() {}, async syncAsync() {}, close()
 export class SystemDisk implements Disk {
   private readonly isWindows: boolean;
   private readonly undeleted = new Set<string>();
+  /** Files that another thread is creating. One is `unwanted` if `remove` came before it existed. */
+  private readonly creating = new Map<string, 'wanted' | 'unwanted'>();
 
   constructor(platform: NodeJS.Platform = process.platform) {
     this.isWindows = platform === 'win32';
@@ -74,7 +79,22 @@ export class SystemDisk implements Disk {
 
   async openAsync(path: string, flags: OpenFlags): Promise<DiskFile> {
     if (flags.startsWith('w')) this.discardAgain();
-    return this.fileOf(await promisify(fs.open)(path, this.systemFlags(flags)), path, flags);
+    this.creating.set(path, 'wanted');
+    const cancel = onExit(() => this.removeUnwanted(path));
+    try {
+      return this.fileOf(await promisify(fs.open)(path, this.systemFlags(flags)), path, flags);
+    } finally {
+      cancel();
+      this.creating.delete(path);
+    }
+  }
+
+  /** Node's threads finish their calls at exit, but the caller of `openAsync` no longer gets to delete the file. */
+  private removeUnwanted(path: string): void {
+    for (let ms = 0; ms < MAX_CREATION_MS && this.creating.get(path) === 'unwanted'; ms++) {
+      blockThread(1);
+      if (!removeQuietly(this, path)) return;
+    }
   }
 
   private fileOf(descriptor: number, path: string, flags: OpenFlags): DiskFile {
@@ -101,8 +121,10 @@ export class SystemDisk implements Disk {
   remove(path: string): void {
     // Freeing a large file takes long. It happens in another thread, when the last descriptor is closed.
     const descriptor = this.holdOpen(path);
+    if (this.creating.has(path)) this.creating.set(path, 'unwanted');
     try {
       fs.unlinkSync(path);
+      this.creating.delete(path);
     } finally {
       if (descriptor !== null) fs.close(descriptor, () => {});
     }

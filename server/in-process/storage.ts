@@ -1,4 +1,5 @@
 /** The part of the standalone server's lifecycle that concerns its files, for one run of an in-process server. */
+import { onExit } from '../../datatypes/event-loop.js';
 import { fileErrorText } from '../../persistence/strerror.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { StartRefused } from '../context/failures.js';
@@ -18,6 +19,7 @@ export class Storage {
   private atStartup = { dirty: 0, saveCount: 0 };
   /** A server that has not loaded its files must not replace them with a final save. */
   private isOwner = false;
+  private cancelSaveAtExit: () => void = () => {};
   /** Whether it was the owner until a restart stopped it. */
   private awaitsRestart = false;
   /** Whether `saveAndStop` has begun the shutdown that is in progress. */
@@ -70,8 +72,7 @@ export class Storage {
     if (this.engine.clients.isClosed) return;
     this.isOwner = true;
     if (context.config.values.save.length > 0) rdbSave.warnIfShared();
-    process.setMaxListeners(process.getMaxListeners() && process.getMaxListeners() + 1);
-    process.once('exit', this.saveAtExit);
+    this.cancelSaveAtExit = onExit(this.saveAtExit);
   }
 
   /** Call it when the initial data is loaded. */
@@ -103,8 +104,7 @@ export class Storage {
     if (!this.isOwner) return;
     this.awaitsRestart = isRestart;
     this.isOwner = false;
-    process.off('exit', this.saveAtExit);
-    process.setMaxListeners(Math.max(0, process.getMaxListeners() - 1));
+    this.cancelSaveAtExit();
   }
 
   /** The server is closed. If a restart has stopped this engine, no other has its data. @throws {Error} */

@@ -232,3 +232,22 @@ t.test('an application that exits without close() saves too', async (t) => {
     t.equal(await keys(RDB), ':2', ending);
   }
 });
+
+t.test('an exit leaves no temporary file that a busy thread has yet to create', async (t) => {
+  for (const [command, ending, files] of [
+    ['BGSAVE', 'process.exit()', ['dump.rdb']],
+    ['BGSAVE', "throw new Error('crash')", ['dump.rdb']],
+    ['BGSAVE', 'await server.close(); process.exit()', ['dump.rdb']],
+    ['BGREWRITEAOF', 'process.exit()', ['appendonlydir', 'dump.rdb']],
+  ]) {
+    const { dir } = scene(t, 'embedded');
+    const script = `require('valkey-ts').createServer({ listen: false, config: { dir: process.argv[1], save: '3600 1' } })
+      .then(async (server) => {
+        await server.call('SET', 'a', 1);
+        require('node:crypto').pbkdf2('', '', 300_000, 32, 'sha512', () => {});
+        await server.call('${command}'); ${ending} });`;
+    const env = { ...process.env, UV_THREADPOOL_SIZE: '1' };
+    spawnSync(process.execPath, ['-e', script, dir], { cwd: ROOT, env });
+    t.strictSame(readdirSync(dir, { recursive: true }).sort(), files, `${command}; ${ending}`);
+  }
+});
