@@ -51,7 +51,10 @@ export function runCommand(
     };
     for (const signal of FORWARDED.filter((name) => name in constants.signals)) {
       process.removeAllListeners(signal);
-      process.on(signal, () => hasReachedCommand(signal) || child?.kill(signal));
+      process.on(signal, () => {
+        if (!signal.startsWith('SIGUSR')) output?.interrupt();
+        if (!hasReachedCommand(signal)) child?.kill(signal);
+      });
     }
     try {
       child = spawn(file, args, { env, stdio: output?.stdio ?? 'inherit' });

@@ -23,8 +23,8 @@ const QUIET_MS = 20;
 const MAX_POLL_MS = 20;
 
 export class OutputRelay {
-  readonly tail = new OutputTail();
   readonly stdio: StdioOptions;
+  private readonly tail = new OutputTail();
   private readonly files: OutputFile[] = [];
   private readonly streams: readonly RelayedStream[];
 
@@ -46,31 +46,39 @@ export class OutputRelay {
 
   start(child: ChildProcess): void {
     for (const stream of this.streams) stream.start(child);
-    for (const signal of ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'])
-      process.on(signal, () => {
-        for (const stream of this.streams) stream.isSignaled = true;
-      });
+  }
+
+  /** Call it after a signal that asks the run to end. */
+  interrupt(): void {
+    for (const stream of this.streams) stream.isSignaled = true;
   }
 
   /** Call it when the command has exited. Waits for a slow reader, as the command would have, but not after a signal. */
   async finish(): Promise<void> {
     await Promise.all(this.streams.map((stream) => stream.finish()));
+  }
+
+  /** Call it once, after `finish`. */
+  readTail(): OutputTail {
     try {
-      for (const { name, reader, start } of this.files) this.tail.addFile(name, reader, start);
+      const files = this.files.filter(({ reader, start }) => fstatSync(reader).size > start);
+      const count = files.length + this.streams.filter(({ readBytes }) => readBytes > 0).length;
+      for (const { name, reader, start } of files) this.tail.addFile(name, reader, start, count);
     } catch (error) {
       this.tail.add('', Buffer.from(`valkey-ts: cannot read the output: ${error}\n`));
     }
+    return this.tail;
   }
 }
 
 class RelayedStream {
   isSignaled = false;
+  readBytes = 0;
   private readonly name: StreamName;
   private readonly tail: OutputTail;
   private readonly clock = new SystemClock();
   private readonly pipe: NamedPipe | null;
   private source: Readable | null = null;
-  private readBytes = 0;
   private isFinishing = false;
 
   constructor(name: StreamName, run: string, tail: OutputTail) {

@@ -9,10 +9,11 @@ export class OutputTail {
   private readonly parts = new Denque<string>();
   private readonly unfinished = new Map<string, string>();
   private keptBytes = 0;
-  private totalBytes = 0;
+  private addedBytes = 0;
+  private skippedBytes = 0;
 
   add(stream: string, chunk: Buffer): void {
-    this.totalBytes += chunk.length;
+    this.addedBytes += chunk.length;
     const end = chunk.lastIndexOf('\n') + 1;
     const earlier = this.unfinished.get(stream) ?? '';
     const rest = (end > 0 ? '' : earlier) + chunk.toString('latin1', end);
@@ -24,22 +25,31 @@ export class OutputTail {
       this.keptBytes -= this.parts.shift()?.length ?? 0;
   }
 
-  /** Adds what a file has from the offset `start` on. */
-  addFile(stream: string, descriptor: number, start: number): void {
+  /**
+   * Adds the end of what a file has from the offset `start` on. Its order with another stream is unknown, so it gets an equal
+   * share of the space among `streamCount` streams.
+   */
+  addFile(stream: string, descriptor: number, start: number, streamCount: number): void {
     const { size } = fstatSync(descriptor);
-    const from = Math.max(start, size - MAX_BYTES);
+    const from = Math.max(start, size - MAX_BYTES / streamCount);
     const bytes = Buffer.alloc(Math.max(0, size - from));
-    this.totalBytes += from - start;
-    this.add(stream, bytes.subarray(0, readSync(descriptor, bytes, 0, bytes.length, from)));
+    const read = bytes.toString('latin1', 0, readSync(descriptor, bytes, 0, bytes.length, from));
+    const kept = from > start ? afterCut(read) : read;
+    this.skippedBytes += from - start + read.length - kept.length;
+    this.add(stream, Buffer.from(kept, 'latin1'));
   }
 
-  /** A truncated text begins with a whole line, or well after the cut, which may have split a secret. */
   get contents(): { text: string; cutBytes: number } {
     const all = [...this.parts.toArray(), ...this.unfinished.values()].join('').slice(-MAX_BYTES);
-    const kept = all.length < this.totalBytes ? all.replace(/^[^\n]{0,16384}\n?/, '') : all;
+    const kept = all.length < this.addedBytes ? afterCut(all) : all;
     return {
       text: Buffer.from(kept, 'latin1').toString(),
-      cutBytes: this.totalBytes - kept.length,
+      cutBytes: this.skippedBytes + this.addedBytes - kept.length,
     };
   }
+}
+
+/** A truncated text begins with a whole line, or well after the cut, which may have split a secret. */
+function afterCut(text: string): string {
+  return text.replace(/^[^\n]{0,16384}\n?/, '');
 }

@@ -130,7 +130,7 @@ export class RunServers {
       this.report?.write(
         args.command[0],
         `The command exited with code ${code}.\n${summary}`,
-        output?.tail,
+        output?.readTail(),
       );
     const isSaved = await saveAll(this.running, tell);
     if (summary !== '') tell(summary);

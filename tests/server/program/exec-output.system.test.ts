@@ -55,6 +55,18 @@ t.test(
   },
 );
 
+t.test(
+  'a long file does not displace the other stream',
+  { skip: !existsSync('/proc/self/fd') },
+  async (t) => {
+    const { cwd, run } = project(t);
+    await run(nested('"$@" >out 2>err', 'echo cause; seq 100000 199999 >&2; exit 1'), ENV);
+    const { cutBytes, text } = outputIn(cwd);
+    t.ok(/^cause\n(1\d{5}\n)+199999\n$/.test(text), 'with whole lines');
+    t.equal(cutBytes + text.length, 700_006);
+  },
+);
+
 t.test('a stalled reader stops the writer, but neither the server nor a signal', async (t) => {
   const { cwd, start } = project(t);
   const script = `printf prompt; read answer; (head -c 20000000 /dev/zero && touch written) &
