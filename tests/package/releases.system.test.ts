@@ -249,3 +249,16 @@ t.test('the indexes of 0.8.0, with a filter, document scores and each vector typ
     await server.close();
   }
 });
+
+t.test('the saved HNSW graph of 0.9.0', async (t) => {
+  for (const appendonly of ['no', 'yes']) {
+    const [dir, port] = [copyOf(t, '0.9.0'), await freePort()];
+    const args = ['--dir', dir, '--port', `${port}`, '--appendonly', appendonly];
+    const program = startProgram(t, [...args, '--emulate', 'redis']);
+    await program.says('Restored 100 of 100 vectors from the saved graph');
+    const redis = kept(t, new Redis(port, '127.0.0.1', { protocol: 2 }));
+    const point = Buffer.from(Float32Array.of(3.1, 6.8).buffer);
+    const query = ['*=>[KNN 1 @v $q]', 'PARAMS', 2, 'q', point, 'NOCONTENT', 'DIALECT', 2];
+    t.strictSame(await redis.call('FT.SEARCH', 'points', ...query), [1, '3,7']);
+  }
+});
