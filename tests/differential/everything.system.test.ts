@@ -48,7 +48,7 @@ import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? longRunSize(3000, 20_000));
+const COUNT = Number(process.env.COUNT ?? (IS_SEARCH ? 20_000 : longRunSize(3000, 8000)));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;

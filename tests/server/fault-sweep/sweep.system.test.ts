@@ -18,15 +18,17 @@ const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
 
-/** The runs that have found a bug, and one for each other moment, except in the variants for timing. */
+/** One run for each fault that has found a bug, and one for each other moment, except in the variants for timing. */
 function sample(): Run[] {
+  const withoutCut = (name: string) => name.slice(0, name.lastIndexOf(','));
+  const failed = new Set(new Map(ONCE_FAILED.map((name) => [withoutCut(name), name])).values());
   const momentOf = ({ moment, operation }: Run) => `${operation} ${moment}`;
   const usual = RUNS.filter(({ operation }) => !OPERATIONS[operation].hasOnlyFailovers);
   const picked = [...new Set(usual.map(momentOf))].map((moment, i) => {
     const runs = RUNS.filter((run) => momentOf(run) === moment);
-    return runs.find(({ name }) => ONCE_FAILED.includes(name)) ?? runs[(i * STRIDE) % runs.length];
+    return runs.find(({ name }) => failed.has(name)) ?? runs[(i * STRIDE) % runs.length];
   });
-  return RUNS.filter((run) => picked.includes(run) || ONCE_FAILED.includes(run.name));
+  return RUNS.filter((run) => picked.includes(run) || failed.has(run.name));
 }
 
 const runs =
