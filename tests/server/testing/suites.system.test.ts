@@ -124,7 +124,9 @@ t.test('no Cluster reaches the real one, before or after its suite', async (t) =
     import { Cluster } from 'ioredis';
     import DropIn from 'valkey-ts/ioredis';
     const use = async (Class, port) => {
-      const redis = new Class([{ host: 'localhost', port }], { clusterRetryStrategy: null }).on('error', () => {});
+      // The only attempt includes the cluster's startup, which can exceed the default timeout on a busy machine.
+      const options = { clusterRetryStrategy: null, slotsRefreshTimeout: 60_000 };
+      const redis = new Class([{ host: 'localhost', port }], options).on('error', () => {});
       return redis.incr('n').catch(() => 'refused').finally(() => redis.disconnect());
     };
     const both = async () => [await use(Cluster, ${claimed.port}), await use(DropIn.Cluster, ${unclaimed.port})];
