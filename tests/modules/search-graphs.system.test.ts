@@ -383,13 +383,16 @@ t.test('a graph that has lost its oldest nodes has the recall of a new one', asy
   for (const share of [0.05, 0.3, 0.8]) {
     await server.call('EVAL', `for n = 0, ${share * count} do server.call('DEL', n) end`, 0);
     const { head } = split(savedBytes(server.engine));
-    const recalls = [];
+    const [recalls, outcomes] = [[], []];
     for (const given of [pieces, []]) {
-      server.load(fileWith(head, given));
+      outcomes.push(...server.load(fileWith(head, given)));
       finish(server.index().complete());
       recalls.push(await recallOf(server, queries));
     }
-    t.ok(recalls[0] > recalls[1] - 0.03, `without ${share}: ${recalls}`);
+    const isRebuilt = outcomes[0].startsWith('Restored 0 of');
+    t.equal(isRebuilt, share > 1 / 3, outcomes[0]);
+    // Two new graphs of so few vectors differ by chance: of 100 with the same vectors, the worst was 0.08 below the median.
+    t.ok(recalls[0] > recalls[1] - (isRebuilt ? 0.1 : 0.03), `without ${share}: ${recalls}`);
   }
 });
 
