@@ -88,6 +88,7 @@ function endOfFields(call: Call, at: number, syntax: Syntax): number {
 function ordered(call: Call, syntax: Syntax): Words | null {
   const chosen = new Map<Choice, Word[]>();
   let [fieldsAt, fieldsEnd, isRepeated] = [0, 0, false];
+  let conflict: Refusal | null = null;
   for (let i = syntax.from; i < call.argc; i++) {
     if (call.is(i, 'fields')) {
       if (fieldsAt !== 0) throw FIELDS_TWICE;
@@ -99,11 +100,15 @@ function ordered(call: Call, syntax: Syntax): Words | null {
     const choice = syntax.choices.find(({ words }) => words.includes(word));
     if (choice === undefined) throw unknownArgument(untilZero(call.text(i)));
     const before = chosen.get(choice);
-    if (before !== undefined && !(choice.mayRepeat && before[0] === word)) throw choice.conflict;
+    if (before !== undefined && !(choice.mayRepeat && before[0] === word))
+      conflict = choice.conflict;
+    // HEXPIRE reports a conflict only if the rest is valid.
+    if (conflict !== null && syntax !== EXPIRE) throw conflict;
     isRepeated ||= before !== undefined;
     chosen.set(choice, isExpiryOption(call, i) ? [word, timeAt(call, ++i)] : [word]);
   }
   if (fieldsAt === 0) throw FIELDS_MISSING;
+  if (conflict !== null) throw conflict;
   if (fieldsEnd === call.argc && !isRepeated) return null;
   const head = wordsOf(call, 0, syntax.from).concat(...chosen.values());
   return call.wordsAfter(head, fieldsAt, fieldsEnd);

@@ -102,6 +102,14 @@ t.test('the error for missing fields depends on the command', async (t) => {
   await t.rejects(run('HEXPIRE k 9 NX FIELDS 1'), /requires at least numfields/);
 });
 
+t.test('HEXPIRE reports conflicting conditions after its other errors', async (t) => {
+  const { run } = await start(t);
+  await t.rejects(run('HEXPIRE k 9 LT NX x FIELDS 1 f'), /unknown argument: x$/);
+  await t.rejects(run('HEXPIRE k 9 LT NX FIELDS 0 f'), /should be greater than 0$/);
+  await t.rejects(run('HEXPIRE k 9 LT NX GT XX'), /missing FIELDS argument$/);
+  await t.rejects(run('HEXPIRE k 9 LT NX NX FIELDS 1 f'), /Multiple condition flags specified$/);
+});
+
 t.test('CLAIM delivers released entries, then idle ones, then new ones', async (t) => {
   const { clock, run } = await start(t);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
