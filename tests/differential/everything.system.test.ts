@@ -48,7 +48,9 @@ import { SEED } from '../helpers/seeded.js';
 import { STREAM_POOLS, STREAM_TEMPLATES, STREAM_WEIGHTS } from '../helpers/stream-requests.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
-const COUNT = Number(process.env.COUNT ?? (IS_SEARCH ? 20_000 : longRunSize(3000, 8000)));
+/** Also for the seeds that once failed, which may need all these requests to reach their bug. */
+const LARGE_COUNT = Number(process.env.COUNT ?? 20_000);
+const COUNT = IS_SEARCH || process.env.COUNT ? LARGE_COUNT : longRunSize(3000, 8000);
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;
@@ -552,7 +554,7 @@ const VALKEY: Peer = {
 
 for (const peer of [VALKEY, REDIS]) {
   t.test(`${COUNT} random requests get the replies of ${peer.name}, SEED=${SEED}`, (t) =>
-    compare(t, peer, SEED),
+    compare(t, peer, SEED, COUNT),
   );
 }
 
@@ -577,10 +579,11 @@ const REGRESSIONS = [
   [REDIS, 5_310_531, 'gives HGETEX no fields'],
   [REDIS, 5_380_538, 'raises a line break'],
   [REDIS, 7_030_703, 'looks up keys for a part of an unsorted set'],
+  [REDIS, 10_021_002, 'has two mistakes in HEXPIRE'],
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)
-  t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed));
+  t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed, LARGE_COUNT));
 
 let selfTests = 0;
 
@@ -588,7 +591,7 @@ let selfTests = 0;
 const isRepeatedSelfTest = (words: Words): boolean =>
   !IS_SEARCH && words.length === 1 && /^pfselftest$/i.test(words[0]) && selfTests++ > 0;
 
-async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
+async function compare(t: Test, peer: Peer, seed: number, count: number): Promise<void> {
   const settings = Object.entries(peer.settings).flatMap(([name, value]) => [`--${name}`, value]);
   const reference = await peer.start(t, settings);
   if (reference === null) return;
@@ -639,7 +642,7 @@ async function compare(t: Test, peer: Peer, seed: number): Promise<void> {
   t.teardown(() => listeners.forEach((listener) => void listener.close()));
   for (const resp of ['2', '3']) {
     for (const wire of [ours, reference.wire]) await ask(wire, [['HELLO', resp]]);
-    for (let i = 0; i < COUNT / 2 && differences.length < MAX_REPORTED; i += BATCH) {
+    for (let i = 0; i < count / 2 && differences.length < MAX_REPORTED; i += BATCH) {
       const requests = Array.from({ length: BATCH }, () => keepInBounds(next(), random));
       const sent = requests
         .filter((words) => !isRepeatedSelfTest(words))
