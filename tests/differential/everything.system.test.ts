@@ -18,7 +18,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { IS_SEARCH, LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
+import { IS_SEARCH, LONG_RUN_ONLY, longRunSize, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -50,7 +50,7 @@ import { connect, type WireConnection } from '../helpers/wire.js';
 
 /** Also for the seeds that once failed, which may need all these requests to reach their bug. */
 const LARGE_COUNT = Number(process.env.COUNT ?? 20_000);
-const COUNT = IS_SEARCH || process.env.COUNT ? LARGE_COUNT : longRunSize(3000, 8000);
+const COUNT = Number(process.env.COUNT ?? runSize(longRunSize(3000, 8000), LARGE_COUNT));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;
