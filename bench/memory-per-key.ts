@@ -27,6 +27,7 @@ async function growthOf(
 ): Promise<Growth> {
   const used = async () => (await server.info('memory', 'used_memory')) ?? Number.NaN;
   const before = Math.ceil(count / 10);
+  await server.untilIdle();
   await put(server.port, before, Math.max(before, firstRequests));
   const [residentBefore, usedBefore] = [server.residentBytes(), await used()];
   await put(server.port, count, count);

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../tests/helpers/ports.js';
 import { findReference, type Reference } from '../tests/helpers/reference.js';
@@ -13,6 +14,11 @@ const TURN_WATCH = new URL('turn-watch.js', import.meta.url).href;
 
 /** Linux counts the CPU time of processes in hundredths of a second. */
 const MICROSECONDS_PER_TICK = 10_000;
+
+/** An idle server uses less CPU time than this in each interval. */
+const IDLE_MICROS = 25_000;
+const IDLE_INTERVAL_MS = 500;
+const MAX_IDLE_WAIT_MS = 30_000;
 
 /** A program that is compared, and how to start it. */
 export interface Contestant {
@@ -85,6 +91,16 @@ export class MeasuredServer {
       });
     });
     return new MeasuredServer(name, port, child, startupLog);
+  }
+
+  /** Waits for the work that follows startup, such as the warm-up and the start of the log's thread. */
+  async untilIdle(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < MAX_IDLE_WAIT_MS; waitedMs += IDLE_INTERVAL_MS) {
+      const before = this.cpuMicros();
+      await sleep(IDLE_INTERVAL_MS);
+      if (this.cpuMicros() - before < IDLE_MICROS) return;
+    }
+    throw new Error(`Cannot measure ${this.name}: it is still busy after ${MAX_IDLE_WAIT_MS} ms`);
   }
 
   /** The longest round of the event loop since the last call, in ms. Only for a watched server. */
