@@ -11,7 +11,7 @@ import { connect } from '../tests/helpers/wire.js';
 import { medianCell } from './figures.js';
 import { NUMBER, runLoad, VALUE } from './load.js';
 import type { BenchOptions } from './options.js';
-import { median, report, title } from './report.js';
+import { report, title } from './report.js';
 import { type Contestant, contestants, MeasuredServer } from './servers.js';
 
 const SMALL = JSON.stringify({
@@ -50,11 +50,11 @@ const ROWS: readonly (readonly [string, readonly string[], number?])[] = [
 async function seriesCosts(server: MeasuredServer, { rounds, requests }: BenchOptions) {
   const wire = await connect(server.port);
   const cost = async (count: number, request: (i: number) => string) => {
-    const before = server.cpuMicros();
+    const before = server.exactCpuMicros();
     for (let i = 0; i < count; i += 100) {
       await wire.pipeline(Array.from({ length: 100 }, (_, n) => request(i + n).split(' ')));
     }
-    return (server.cpuMicros() - before) / count;
+    return (server.exactCpuMicros() - before) / count;
   };
   const sample = (i: number) => [1_700_000_000_000 + 1000 * i, (i * 7919) % 1000];
   const range = (key: string) => `TS.RANGE ${key} ${sample(500)[0]} ${sample(599)[0]}`;
@@ -175,9 +175,6 @@ export async function modules(options: BenchOptions): Promise<void> {
   for (const [name, own] of series)
     report({ name, ours: own, real: own.map(() => Number.NaN), digits: 2 });
   if (options.requests !== PUBLISHED_REQUESTS) return;
-  for (const [name, label] of Object.entries(SERIES_LABELS)) {
-    const own = series.get(name) ?? [];
-    // CPU time is counted in ticks of 10 ms, and TS.MGET has only 100 requests.
-    options.figures.set('time-series', label, [median(own) === 0 ? 'below 100' : medianCell(own)]);
-  }
+  for (const [name, label] of Object.entries(SERIES_LABELS))
+    options.figures.set('time-series', label, [medianCell(series.get(name) ?? [])]);
 }
