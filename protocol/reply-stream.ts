@@ -49,8 +49,8 @@ export class ReplyStream extends Decoder {
   /** The number of open attributes. Visitors do not see them. */
   private attributes = 0;
 
-  get hasBytes(): boolean {
-    return this.at < this.end;
+  get unreadBytes(): number {
+    return this.end - this.at;
   }
 
   /**
@@ -78,7 +78,7 @@ export class ReplyStream extends Decoder {
   }
 
   private readHeader(visitor: ReplyStreamVisitor | null): boolean {
-    if (!this.hasBytes) return false;
+    if (this.unreadBytes === 0) return false;
     const mark = String.fromCharCode(this.bytes[this.at] as number);
     if (!(mark in TYPES))
       throw new SyntaxError(`Protocol error, got ${JSON.stringify(mark)} as reply type byte`);

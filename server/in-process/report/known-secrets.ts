@@ -1,26 +1,75 @@
 /** Finds the values that a report must not contain, as byte strings. */
 import { readFileSync } from 'node:fs';
 import { unescape as percentDecoded } from 'node:querystring';
+import { stripVTControlCharacters } from 'node:util';
 import { byteString } from '../../../protocol/bytes/bytes.js';
 import type { Config } from '../../config/config.js';
 import { filePath } from '../../config/file-path.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
 import type { StartupPlan } from '../../startup/plan.js';
+import { isSecret, looksGenerated, secretsInText } from './secret-values.js';
 
-const SECRET_NAME =
-  /SECRET|PASSW|PASSPHRASE|CREDENTIAL|_PWD|(TOKENS?|KEYS?|(?<!BY)PASS|AUTH|AUTHORIZATION)(_|\d|$)|(^|_)(PAT|PW|DSN|JWT|SALT|COOKIE|PRIVATE|WEBHOOK)(_|$)/i;
-/** These variables describe a secret, or the keys of a database. */
-const HARMLESS_NAME = /_(FILE|PATH|DIR|SOCK|PREFIX|TTL|HOST|PORT)$/i;
-/** To replace these would hide much, and protect nothing. */
-const HARMLESS_VALUE = /^(.{0,3}|true|false|null|none)$/i;
+/** A value, and what its mark names as the reason; empty for the passwords of a server and its clients. */
+export type Secret = readonly [value: string, origin: string];
 
-export function secretsOfEnvironment(env: NodeJS.ProcessEnv): string[] {
-  const values = Object.entries(env).flatMap(([name, value = '']) => {
-    const [, inUrl = ''] = /:\/\/[^\s:/@]*:([^\s/]+)@/.exec(value) ?? [];
-    const isSecret = SECRET_NAME.test(name.replace(/valkey/gi, '')) && !HARMLESS_NAME.test(name);
-    return [isSecret ? value.trim() : '', inUrl, percentDecoded(inUrl)];
-  });
-  return values.filter((value) => !HARMLESS_VALUE.test(value)).map(byteString);
+export function secretsOfEnvironment(env: NodeJS.ProcessEnv): Secret[] {
+  return Object.entries(env).flatMap(([name, value = '']) =>
+    secretsOfSetting(name, value.trim()).map((one): Secret => [byteString(one), byteString(name)]),
+  );
+}
+
+/** Passwords without a scheme before them: Go's `user:password@tcp(host)`, Oracle's `user/password@host`, and an option. */
+const OTHER_PASSWORDS =
+  /^[\w.-]+:(.+)@(?:tcp|unix)\(|^jdbc:oracle:\w+:\w+\/(.+)@|--(?:password|requirepass|token) +(\S+)/;
+
+function secretsOfSetting(name: string, value: string): string[] {
+  const fields = fieldsOfJson(value);
+  if (fields !== null)
+    return fields.flatMap(([field, text]) => secretsOfSetting(`${name}_${field}`, text));
+  const inside = [
+    ...secretsInText(value, true)
+      .map((span) => value.slice(...span))
+      .filter(({ length }) => length > 1),
+    ...(OTHER_PASSWORDS.exec(value)?.slice(1) ?? []).filter(Boolean),
+    // A webhook has its token in its path.
+    ...(/^(?:http|ws)s?:\/\/[^/]+([^?#]*)/.exec(value)?.[1]?.split('/') ?? []).filter(
+      looksGenerated,
+    ),
+  ];
+  const isWhole =
+    isSecret(name, value) && (inside.length === 0 || !/:\/\/|@(tcp|unix)\(/.test(value));
+  // `Bearer token`, `base64:key`, `user:password` and a list are also used in parts.
+  const parts = [...inside, ...(isWhole ? [value] : [])].flatMap((one) => [
+    one,
+    ...percentDecoded(one)
+      .split(/[ ,:]/)
+      .filter((part) => looksGenerated(part) && !part.includes('\n')),
+  ]);
+  const [, password] = (isWhole && /^[\w.@-]+:(\S{4,})$/.exec(value)) || [];
+  return [...parts, ...inside.map((one) => percentDecoded(one)), ...(password ? [password] : [])];
+}
+
+/** The names and texts of the fields of an object or an array, at any depth. Null if it is not JSON. */
+function fieldsOfJson(json: string): [string, string][] | null {
+  if (!/^[[{]/.test(json)) return null;
+  const fields: [string, string][] = [];
+  try {
+    JSON.parse(json, (field, value) => {
+      if (/string|number/.test(typeof value)) fields.push([field, `${value}`.trim()]);
+    });
+    return fields;
+  } catch {
+    return null;
+  }
+}
+
+/** @param masked - Values as a command for a CI has them, with its escapes and perhaps a color. */
+export function secretsOfMasks(masked: readonly string[]): Secret[] {
+  const decode = (_: string, hex: string) => String.fromCharCode(Number.parseInt(hex, 16));
+  return masked
+    .map((value) => stripVTControlCharacters(Buffer.from(value, 'latin1').toString()))
+    .flatMap((value) => [value, ...value.replace(/%(?:AZP)?(25|0D|0A)/g, decode).split(/[\r\n]/)])
+    .map((value) => [byteString(value.trim()), 'masked for CI']);
 }
 
 /** Users keep only hashes, so their passwords come from the rules with which the server has started. */

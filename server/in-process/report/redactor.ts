@@ -1,73 +1,125 @@
-/** Replaces known secrets wherever a report has them. A CI masks its log, but not the files that it uploads. */
-import { byteString } from '../../../protocol/bytes/bytes.js';
+/** Replaces secrets wherever a report has them. A CI masks its log, but not the files that it uploads. */
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { type ReplyElement, ReplyStream } from '../../../protocol/reply-stream.js';
+import { originsOf, unescaped } from './escapes.js';
+import type { Secret } from './known-secrets.js';
+import { secretsInText } from './secret-values.js';
 import { REDACTED } from './secrets.js';
 
 /** A shorter secret matches only as a whole word. */
 const MIN_EMBEDDED_BYTES = 6;
 /** A longer secret is recognized by its start, because the report or a test runner may have truncated it. */
 const START_BYTES = 12;
-const PASSWORD_IN_URL = /(:\/\/[^\s:/@]{0,200}:)[^\s/@]{1,1000}@/g;
+
+type Match = [start: number, end: number, origin: string];
 
 /** Secrets and texts are byte strings. */
 export class Redactor {
-  private readonly byStart = new Map<string, string[]>();
+  private readonly byStart = new Map<string, Map<string, string>>();
   private readonly starts: RegExp;
 
-  constructor(secrets: Iterable<string>) {
-    for (const form of new Set([...secrets].flatMap(formsOf))) {
-      const start = form.slice(0, START_BYTES);
-      this.byStart.set(start, [...(this.byStart.get(start) ?? []), form]);
+  constructor(secrets: Iterable<Secret>) {
+    for (const [secret, origin] of secrets) {
+      for (const form of formsOf(secret)) {
+        const start = form.slice(0, START_BYTES);
+        const origins = this.byStart.get(start) ?? new Map();
+        if (!origins.has(form)) this.byStart.set(start, origins.set(form, origin));
+      }
     }
     const longestFirst = [...this.byStart.keys()].sort((a, b) => b.length - a.length);
     this.starts = new RegExp(longestFirst.map(patternOf).join('|') || '(?!)', 'g');
   }
 
   readonly bytes = (text: string): string => {
-    const { starts } = this;
+    const plain = unescaped(text);
+    const escaped = plain === text ? [] : this.find(plain);
+    const { ends, starts } = originsOf(escaped.length > 0 ? text : '');
+    const matches = [
+      ...this.find(text),
+      ...escaped.map(([from, to, origin]) => [starts[from], ends[to - 1], origin] as Match),
+      ...secretsInText(text, false).map((span): Match => [...span, '']),
+    ];
     let [result, end] = ['', 0];
-    for (let found = starts.exec(text); found !== null; found = starts.exec(text)) {
-      const { 0: start, index } = found;
-      if (index >= end) result += text.slice(end, index) + REDACTED;
-      for (const secret of this.byStart.get(start) ?? [])
-        end = Math.max(end, endOfMatch(text, index, secret));
+    for (const [from, to, origin] of matches.sort((a, b) => a[0] - b[0] || b[1] - a[1])) {
       // Secrets may overlap.
-      starts.lastIndex = index + 1;
+      if (from >= end) result += text.slice(end, from) + markOf(origin);
+      end = Math.max(end, to);
     }
-    return (result + text.slice(end)).replace(PASSWORD_IN_URL, `$1${REDACTED}@`);
+    return result + text.slice(end);
   };
 
   /** For text that is not a byte string. */
   text(text: string): string {
-    return Buffer.from(this.bytes(byteString(text)), 'latin1').toString();
+    return fromByteString(this.bytes(byteString(text)));
   }
 
-  /** Keeps RESP valid, by correcting the length of each string. The reply may be truncated anywhere. */
+  /** Keeps RESP valid, by writing each element again. The reply may be truncated anywhere. */
   reply(reply: string): string {
     if (this.bytes(reply) === reply) return reply;
-    const header = /([$=!*%~>|:])(\d+)\r\n|[^\n]*\n?/y;
-    let result = '';
-    while (header.lastIndex < reply.length) {
-      const [line = '', mark = '', length] = header.exec(reply) ?? [];
-      if (mark === '') result += line.slice(0, 1) + this.bytes(line.slice(1));
-      else if (mark === ':') result += this.bytes(line) === line ? line : `+${REDACTED}\r\n`;
-      else if (!'$=!'.includes(mark)) result += line;
-      else {
-        const body = reply.slice(header.lastIndex, header.lastIndex + Number(length));
-        const shown = this.bytes(body);
-        result += `${mark}${Number(length) + shown.length - body.length}\r\n${shown}`;
-        header.lastIndex += body.length;
-      }
+    const stream = new ReplyStream();
+    stream.add(Buffer.from(reply, 'latin1'));
+    let [result, text] = ['', ''];
+    const visitor = {
+      open: ({ size, type }: ReplyElement) => {
+        if (size !== undefined) result += `${MARKS[type]}${type === 'map' ? size / 2 : size}\r\n`;
+      },
+      text: (_: ReplyElement, part: string) => {
+        text += part;
+      },
+      close: ({ size, type }: ReplyElement) => {
+        if (size === undefined) result += encode(type, text, this.bytes(text));
+        text = '';
+      },
+    };
+    try {
+      while (stream.visit(visitor) !== null);
+    } catch {
+      // Not RESP, such as the file that answers SYNC.
     }
-    return result;
+    // The page shows a truncated reply without its headers.
+    return result + this.bytes(text + reply.slice(reply.length - stream.unreadBytes));
+  }
+
+  private find(text: string): Match[] {
+    const { starts } = this;
+    const matches: Match[] = [];
+    for (let found = starts.exec(text); found !== null; found = starts.exec(text)) {
+      const { 0: start, index } = found;
+      for (const [secret, origin] of this.byStart.get(start) ?? [])
+        matches.push([index, endOfMatch(text, index, secret), origin]);
+      starts.lastIndex = index + 1;
+    }
+    return matches;
   }
 }
 
-/** A secret as it is, in a URL and in JSON, and each long line of it. */
+const markOf = (origin: string): string => (origin === '' ? REDACTED : `(redacted: ${origin})`);
+
+const MARKS: Partial<Record<ReplyElement['type'], string>> = {
+  ...{ array: '*', set: '~', push: '>', map: '%' },
+  ...{ error: '-', integer: ':', double: ',', boolean: '#', null: '_' },
+};
+
+function encode(type: ReplyElement['type'], text: string, shown: string): string {
+  if (type === 'bulk') return `$${shown.length}\r\n${shown}\r\n`;
+  if (type === 'verbatim') return `=${shown.length + 4}\r\ntxt:${shown}\r\n`;
+  return `${((shown === text || type === 'error') && MARKS[type]) || '+'}${shown}\r\n`;
+}
+
+/** A secret as it is, as `unescaped` leaves it, in Latin-1 and in base64, and each long line of it. */
 function formsOf(secret: string): string[] {
-  const text = Buffer.from(secret, 'latin1').toString();
-  const lines = secret.split(/[\r\n]+/).filter(({ length }) => length >= START_BYTES);
-  const inJson = JSON.stringify(secret).slice(1, -1);
-  return secret.trim() === '' ? [] : [secret, encodeURIComponent(text), inJson, ...lines];
+  if (secret.trim() === '') return [];
+  const text = fromByteString(secret);
+  const lines = secret.split(/[\r\n]+|\\n/).filter(({ length }) => length >= START_BYTES);
+  // Each offset has another encoding. The characters at both ends depend on the neighbors.
+  const inBase64 = (secret.length < MIN_EMBEDDED_BYTES ? [] : [0, 1, 2]).map((offset) =>
+    Buffer.from('  '.slice(0, offset) + secret, 'latin1')
+      .toString('base64')
+      .slice(Math.ceil((offset * 4) / 3), Math.floor(((offset + secret.length) * 4) / 3)),
+  );
+  const plain = [secret, encodeURIComponent(text), text, ...inBase64].map(unescaped);
+  const derived = [...lines, ...inBase64, ...plain];
+  return [secret, ...derived.filter(({ length }) => length >= Math.min(secret.length, 3))];
 }
 
 function patternOf(start: string): string {
@@ -78,5 +130,5 @@ function patternOf(start: string): string {
 function endOfMatch(text: string, at: number, secret: string): number {
   let length = 0;
   while (length < secret.length && text[at + length] === secret[length]) length++;
-  return at + secret.slice(0, length).replace(/\r?\n$/, '').length;
+  return at + secret.slice(0, length).replace(/(?<=.)\r?\n$/, '').length;
 }

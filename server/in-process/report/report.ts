@@ -6,7 +6,7 @@ import type { Report } from '../../../console/data/setup.js';
 import { A_STRING, check, checkOptions } from '../../../protocol/checks.js';
 import { withOwnErrors } from '../../../protocol/own-error.js';
 import { Page } from '../../http/page.js';
-import { secretsOfEnvironment } from './known-secrets.js';
+import { type Secret, secretsOfEnvironment, secretsOfMasks } from './known-secrets.js';
 import { Recording, type Reported } from './recording.js';
 import { Redactor } from './redactor.js';
 import { withoutEchoedPasswords } from './secrets.js';
@@ -40,9 +40,14 @@ export function writeRecording(
   recording: Recording,
   options: ReportOptions,
   output: Report['output'] = null,
+  masked: readonly string[] = [],
 ): string {
   const { error, title = 'Report' } = options;
-  const redactor = new Redactor([...recording.passwords, ...secretsOfEnvironment(process.env)]);
+  const redactor = new Redactor([
+    ...[...recording.passwords].map((password): Secret => [password, '']),
+    ...secretsOfEnvironment(process.env),
+    ...secretsOfMasks(masked),
+  ]);
   const clean = (text: string) => withoutEchoedPasswords(redactor.text(plainText(text)));
   const report: Report = {
     title,

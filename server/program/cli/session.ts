@@ -240,7 +240,7 @@ export class CliSession {
     };
     void end?.then(stop, stop);
     while (this.isSubscribed) {
-      if (connection.replies.hasBytes)
+      if (connection.replies.unreadBytes > 0)
         await around(async () => this.trackEvent(await this.printReply()));
       else if (hasEnded) return;
       else if (!connection.receive()) await connection.changed();
