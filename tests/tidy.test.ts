@@ -178,7 +178,7 @@ const LIBRARY: Layer[] = [
 
 const PROGRAMS: Layer[] = [
   'server/program/module-api.ts server/program/program-log.ts server/program/syslog.ts',
-  'server/program/switches.ts server/program/advice.ts',
+  'server/program/switches.ts server/program/advice.ts server/program/standard-streams.ts',
   'server/program/warm-up.ts server/program/warm-up-soon.ts',
   ['server/program/check', '`--check-rdb` and `--check-aof`'],
   ['server/program/cli', '`valkey-ts cli`'],
@@ -470,7 +470,8 @@ const FILE_USERS = {
     'server/config/file.ts',
     'server/in-process/report/',
     'server/log/',
-    'server/program/exec/output-tail.ts',
+    'server/program/exec/command.ts',
+    'server/program/exec/output-',
     'server/program/standard-streams.ts',
     'server/program/syslog.ts',
   ],
@@ -490,7 +491,7 @@ const FILE_USERS = {
   ],
   'the client, and the files of a project': ['server/program/cli/', 'server/program/init/'],
   'the run directory of exec, which is deleted at exit': [
-    ...['environment', 'exec', 'isolation', 'node-wrapper', 'output-relay', 'programs'].map(
+    ...['environment', 'exec', 'isolation', 'node-wrapper', 'programs'].map(
       (name) => `server/program/exec/${name}.ts`,
     ),
     'server/redirect/',

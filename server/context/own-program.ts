@@ -20,5 +20,7 @@ export function startAgain(args: readonly string[], options: SpawnOptions): Chil
  */
 export function helperArguments(file: string, main: string): readonly string[] {
   if (IS_EXECUTABLE) return [];
-  return ['-e', `${readOwnFile(file)}module.exports.${main}();`];
+  // Deno's `-e` has neither of these names.
+  const code = `((__filename, module) => {${readOwnFile(file)}module.exports.${main}();})`;
+  return ['-e', `${code}(process.execPath, {})`];
 }

@@ -49,18 +49,6 @@ export class LogOutput implements LogSink {
     if (this.buffered.length === 1) this.writeOrRetry();
   }
 
-  /**
-   * Writes another program's output, none of which may be lost. The caller applies the backpressure: while bytes are
-   * `waiting`, it calls this again without new ones.
-   */
-  relay(bytes?: Buffer): 'written' | 'waiting' | 'failed' {
-    if (bytes !== undefined) this.buffered.push(bytes);
-    this.bufferedBytes += bytes?.length ?? 0;
-    const error = this.writeBuffer();
-    if (error === null) return this.isWriting() ? 'waiting' : 'written';
-    return codeOf(error) === 'EAGAIN' ? 'waiting' : 'failed';
-  }
-
   /** Writes the buffer before the process ends. Blocks for up to a second if the reader is slow. */
   flush(): void {
     for (let waitedMs = this.isStalled ? MAX_FLUSH_MS : 0; ; waitedMs += FLUSH_STEP_MS) {

@@ -114,11 +114,6 @@ class ThreadOutput extends LogOutput {
     if (this.isExiting) this.finish();
   }
 
-  override relay(bytes?: Buffer): ReturnType<LogOutput['relay']> {
-    const state = super.relay(bytes);
-    return state === 'written' ? this.thread.progress : state;
-  }
-
   override flush(): void {
     this.thread.awaitStartup();
     super.flush();

@@ -153,12 +153,6 @@ export class WriterThread {
     return part.length;
   }
 
-  /** What has become of the bytes that `write` has accepted. */
-  get progress(): 'written' | 'waiting' | 'failed' {
-    if (this.state === FAILING) return 'failed';
-    return this.waitingBytes > 0 ? 'waiting' : 'written';
-  }
-
   /** Whether bytes are waiting for the reader. */
   get isBusy(): boolean {
     return this.isThreadBusy || this.mayPoolBlock;

@@ -23,17 +23,20 @@ export function keepPipesBlocking(): void {
 
 function blockingStream(descriptor: number): Writable {
   return new Writable({
-    write(bytes: Buffer, _, done): void {
-      for (let written = 0; written < bytes.length; ) {
-        try {
-          written += writeSync(descriptor, bytes, written);
-        } catch (error) {
-          if (codeOf(error) !== 'EAGAIN') return done(error as Error);
-          // Another process has made the pipe non-blocking.
-          blockThread(RETRY_MS);
-        }
-      }
-      done();
-    },
+    write: (bytes: Buffer, _, done) => done(writeBlocking(descriptor, bytes)),
   });
+}
+
+/** Writes all bytes, and waits for a slow reader. @returns The error that has prevented it, or null. */
+export function writeBlocking(descriptor: number, bytes: Uint8Array): Error | null {
+  for (let written = 0; ; ) {
+    try {
+      written += writeSync(descriptor, bytes, written);
+      if (written === bytes.length) return null;
+    } catch (error) {
+      if (codeOf(error) !== 'EAGAIN') return error as Error;
+      // Another process has made the pipe non-blocking.
+      blockThread(RETRY_MS);
+    }
+  }
 }

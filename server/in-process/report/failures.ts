@@ -17,20 +17,24 @@ export function reportFolder(): string {
 }
 
 /** @internal */
+export const lineOf = (text: string): string => `valkey-ts: ${text}\n`;
+
+/** @internal */
 export function tell(text: string): void {
-  process.stderr.write(`valkey-ts: ${text}\n`);
+  process.stderr.write(lineOf(text));
 }
 
 /** A report that cannot be written must not hide why the test failed: nothing is thrown. @internal */
 export function reportFailure(
   subject: { report(path: string, options: ReportOptions): string },
   { error, title }: Failure,
+  say: (text: string) => void = tell,
 ): void {
   try {
     const path = subject.report(claimFile(reportFolder(), title), { title, error: error ?? '' });
-    tell(`the report of "${title}" is ${pathToFileURL(path)}`);
+    say(`the report of "${title}" is ${pathToFileURL(path)}`);
   } catch (cause) {
-    tell(`the report of "${title}" cannot be written: ${cause}`);
+    say(`the report of "${title}" cannot be written: ${cause}`);
   }
 }
 

@@ -1,11 +1,12 @@
 /** Runs the command of `valkey-ts exec`. */
+import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import spawn from 'cross-spawn';
 import { startTimer } from '../../../datatypes/true-timers.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import type { Interrupts } from './interrupts.js';
-import type { OutputRelay } from './output-relay.js';
+import type { OutputStream } from './output-relay.js';
 import { PROGRAMS } from './programs.js';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;
@@ -29,7 +30,7 @@ export function runCommand(
   [file, ...args]: readonly [string, ...string[]],
   env: NodeJS.ProcessEnv,
   interrupts: Interrupts,
-  output: OutputRelay | null,
+  output: readonly OutputStream[],
   tell: (text: string) => void,
 ): RunningCommand {
   const isInTerminal = [0, 1, 2].some(isatty);
@@ -52,16 +53,20 @@ export function runCommand(
     for (const signal of FORWARDED.filter((name) => name in constants.signals)) {
       process.removeAllListeners(signal);
       process.on(signal, () => {
-        if (!signal.startsWith('SIGUSR')) output?.interrupt();
+        interrupts.isEnding ||= !signal.startsWith('SIGUSR');
         if (!hasReachedCommand(signal)) child?.kill(signal);
       });
     }
+    const [stdout = 'inherit', stderr = stdout] = output.map(({ input }) => input ?? 'inherit');
     try {
-      child = spawn(file, args, { env, stdio: output?.stdio ?? 'inherit' });
+      child = spawn(file, args, { env, stdio: ['inherit', stdout, stderr] });
     } catch (error) {
       return fail(error);
+    } finally {
+      for (const { input } of output)
+        if (typeof input === 'number') closeSync(input);
+        else input?.destroy();
     }
-    output?.start(child);
     child.on('error', (error) =>
       child?.pid === undefined || codeOf(error) === 'ENOENT' ? fail(error) : undefined,
     );

@@ -23,7 +23,7 @@ import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
 import { Interrupts } from './interrupts.js';
 import { listenPlanFor, type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
-import { OutputRelay } from './output-relay.js';
+import { flushOutput, openOutput } from './output-relay.js';
 import { RunServers } from './run-servers.js';
 import { checkIsolation, needsEngine, setupOf } from './setup.js';
 import { checkAddresses } from './sockets.js';
@@ -44,6 +44,7 @@ export async function exec(given: readonly string[]): Promise<void> {
     const args = readArguments(given);
     const file = projectFor(args);
     for (const warning of [...args.warnings, ...warningsFor(file, args)]) tell(warning);
+    const opening = reportFolder() === '' ? [] : openOutput();
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
     acceptStartedServers(run);
@@ -58,9 +59,9 @@ export async function exec(given: readonly string[]): Promise<void> {
     const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
     const env = environmentFor(served[0] as ServedPorts, routes, run, tell);
     const interrupts = new Interrupts();
-    const output = reportFolder() === '' ? null : new OutputRelay(run);
+    const output = await opening;
     const command = runCommand(args.command, env, interrupts, output, tell);
-    stopCommand = () => command.stop().then(() => output?.finish());
+    stopCommand = () => command.stop().then(() => flushOutput(output, interrupts));
     const servers = first ?? (await startEngines());
     servers.serve(routes);
     early.admit();

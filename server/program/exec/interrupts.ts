@@ -12,6 +12,8 @@ const ECHO_MS = 250;
 const POLL_MS = 20;
 
 export class Interrupts {
+  /** Whether any signal has asked the run to end. */
+  isEnding = false;
   private readonly clock: Clock;
   private firstAtMs: number | undefined;
   private isRepeated = false;

@@ -1,186 +1,134 @@
 /**
- * Passes the command's output on, and keeps its end for the report. A terminal is left to the command. So is a file that can be
- * read back, because a program that exits early loses what a pipe has not taken yet.
+ * Records the command's output for a report, where that does not change the run.
  *
- * The command writes to a named pipe where one can be made. Node's own pipes are sockets, on which `> /dev/stderr` fails.
+ * A pipe or a socket is replaced by another, which a process of its own copies to the original: see output-copier.ts. So neither a
+ * busy engine nor the exit of `exec` affects the writers. Everything else stays with the command. A file is read back afterwards.
  */
-import { type ChildProcess, type StdioOptions, spawn, spawnSync } from 'node:child_process';
-import { closeSync, constants, fstatSync, openSync } from 'node:fs';
-import { Socket } from 'node:net';
-import { join } from 'node:path';
-import type { Readable } from 'node:stream';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { SystemClock, sleep } from '../../../datatypes/clock.js';
-import { loopIterations } from '../../../datatypes/event-loop.js';
-import { type StreamName, standardOutput } from '../../log/standard-output.js';
-import { OutputTail } from './output-tail.js';
+import { ownBinary } from '../../context/own-binary.js';
+import { helperArguments } from '../../context/own-program.js';
+import type { Interrupts } from './interrupts.js';
+import { OutputTail, type StreamRecord } from './output-tail.js';
 
-const DESCRIPTORS = { stdout: 1, stderr: 2 } as const;
-/** More than a pipe holds. What comes after it was written by a descendant, after the command's exit. */
-const MAX_FINAL_BYTES = 2 * 1024 * 1024;
-/** Windows reads a pipe on a thread, so an idle iteration of the event loop does not show that it is empty. */
-const QUIET_MS = 20;
-const MAX_POLL_MS = 20;
+/** A reader that takes nothing for so long may be waiting for the exit. The copier delivers the rest after it. */
+const STALLED_MS = 10_000;
+const HURRIED_MS = 1000;
 
-export class OutputRelay {
-  readonly stdio: StdioOptions;
-  private readonly tail = new OutputTail();
-  private readonly files: OutputFile[] = [];
-  private readonly streams: readonly RelayedStream[];
-
-  /** @param run - The directory for the pipes. */
-  constructor(run: string) {
-    const open = (name: StreamName) => {
-      if (isatty(DESCRIPTORS[name])) return undefined;
-      const file = reopenFile(name);
-      if (file === null) return new RelayedStream(name, run, this.tail);
-      this.files.push(file);
-      return undefined;
-    };
-    const stdout = open('stdout');
-    // After `2>&1`, only a single pipe keeps the order of the two streams.
-    const stderr = stdout?.target !== 'pipe' && haveOneDestination() ? stdout : open('stderr');
-    this.stdio = ['inherit', stdout?.target ?? 'inherit', stderr?.target ?? 'inherit'];
-    this.streams = [...new Set([stdout, stderr])].flatMap((one) => one ?? []);
-  }
-
-  start(child: ChildProcess): void {
-    for (const stream of this.streams) stream.start(child);
-  }
-
-  /** Call it after a signal that asks the run to end. */
-  interrupt(): void {
-    for (const stream of this.streams) stream.isSignaled = true;
-  }
-
-  /** Call it when the command has exited. Waits for a slow reader, as the command would have, but not after a signal. */
-  async finish(): Promise<void> {
-    await Promise.all(this.streams.map((stream) => stream.finish()));
-  }
-
-  /** Call it once, after `finish`. */
-  readTail(): OutputTail {
-    try {
-      const files = this.files.filter(({ reader, start }) => fstatSync(reader).size > start);
-      const count = files.length + this.streams.filter(({ readBytes }) => readBytes > 0).length;
-      for (const { name, reader, start } of files) this.tail.addFile(name, reader, start, count);
-    } catch (error) {
-      this.tail.add('', Buffer.from(`valkey-ts: cannot read the output: ${error}\n`));
-    }
-    return this.tail;
-  }
+export interface OutputStream {
+  /** Where the command writes in place of the original. Its only owner must be the command. */
+  readonly input?: number | Writable;
+  /** Waits for a slow reader, as the command would have. Then writes `text`, without overwriting or overtaking any output. */
+  flush(text: string, isHurried: () => boolean): Promise<void>;
+  /** The record, or the reason why there is none. Call it after `flush`. */
+  read(): StreamRecord | string;
 }
 
-class RelayedStream {
-  isSignaled = false;
-  readBytes = 0;
-  private readonly name: StreamName;
-  private readonly tail: OutputTail;
-  private readonly clock = new SystemClock();
-  private readonly pipe: NamedPipe | null;
-  private source: Readable | null = null;
-  private isFinishing = false;
-
-  constructor(name: StreamName, run: string, tail: OutputTail) {
-    this.name = name;
-    this.tail = tail;
-    this.pipe = openNamedPipe(join(run, name));
-  }
-
-  get target(): number | 'pipe' {
-    return this.pipe?.writer ?? 'pipe';
-  }
-
-  start(child: ChildProcess): void {
-    const { name, pipe } = this;
-    if (pipe !== null) closeSync(pipe.writer);
-    const source = pipe ? new Socket({ fd: pipe.reader, writable: false }) : child[name];
-    this.source = source;
-    source?.on('error', () => this.close());
-    source?.on('data', (chunk: Buffer) => {
-      this.readBytes += chunk.length;
-      this.tail.add(name, chunk);
-      if (standardOutput(name).relay(chunk) === 'written' || this.isFinishing) return;
-      source.pause();
-      void this.drain().then(() => source.resume());
-    });
-  }
-
-  async finish(): Promise<void> {
-    const { name, pipe, source } = this;
-    if (!source) return;
-    this.isFinishing = true;
-    source.resume();
-    const limit = this.readBytes + MAX_FINAL_BYTES;
-    const deadlineMs = this.clock.elapsedMs() + 10 * QUIET_MS;
-    for (let before = -1; source.readable && before < this.readBytes && this.readBytes < limit; ) {
-      before = this.readBytes;
-      await loopIterations(2);
-      if (this.clock.elapsedMs() > deadlineMs) break;
-      if (pipe === null && before === this.readBytes) await sleep(this.clock, QUIET_MS);
-    }
-    const hasWriter = source.readable;
-    source.destroy();
-    if (this.readBytes > 0) await this.drain();
-    // Without a reader, a descendant that outlives the run would be killed by its next write.
-    if (hasWriter && pipe?.spareReader !== undefined)
-      spawn('cat', { stdio: [pipe.spareReader, DESCRIPTORS[name], 'ignore'], detached: true })
-        .on('error', () => {})
-        .unref();
-  }
-
-  private async drain(): Promise<void> {
-    for (let attempt = 0; !(this.isSignaled && this.isFinishing); attempt++) {
-      const state = standardOutput(this.name).relay();
-      if (state === 'failed') this.close();
-      if (state !== 'waiting') return;
-      await sleep(this.clock, Math.min(1 + attempt, MAX_POLL_MS));
-    }
-  }
-
-  /** The command's next write fails, as it would have without the relay. */
-  private close(): void {
-    this.source?.destroy();
-    if (this.pipe?.spareReader === undefined) return;
-    closeSync(this.pipe.spareReader);
-    this.pipe.spareReader = undefined;
-  }
+/** Standard output and standard error. After `2>&1` they are one stream, which keeps their order. */
+export function openOutput(): Promise<OutputStream[]> {
+  const [out, err] = [fs.fstatSync(1, { bigint: true }), fs.fstatSync(2, { bigint: true })];
+  const descriptors = out.ino === err.ino && out.dev === err.dev ? [1] : [1, 2];
+  const untouched = ({ message }: Error) => ({ flush: writeError, read: () => message });
+  return Promise.all(descriptors.map((one) => openStream(one).catch(untouched)));
 }
 
-interface OutputFile {
-  readonly name: StreamName;
-  readonly reader: number;
-  /** Its size before the command. */
-  readonly start: number;
+/** Call it when the command has exited. */
+export async function flushOutput(output: readonly OutputStream[], run: Interrupts): Promise<void> {
+  await Promise.all(output.map((stream) => stream.flush('', () => run.isEnding)));
 }
 
-/** Null unless the stream is a readable file, on a system with /proc. */
-function reopenFile(name: StreamName): OutputFile | null {
+async function writeError(text: string): Promise<void> {
+  if (text !== '') process.stderr.write(text);
+}
+
+/** @throws {Error} Why the stream cannot be recorded. */
+async function openStream(descriptor: number): Promise<OutputStream> {
+  const stats = fs.fstatSync(descriptor);
+  if (isatty(descriptor)) throw new Error('it goes to a terminal');
+  // Nothing tells there whether two pipes are the same.
+  if (process.platform === 'win32') throw new Error('Windows cannot copy it unchanged');
+  if (stats.isFile()) return openFile(descriptor, stats.size);
+  if (!stats.isFIFO() && !stats.isSocket() && stats.rdev !== fs.statSync('/dev/null').rdev)
+    throw new Error('it goes to a device');
+  // Node's own pipes are sockets. Only Linux cannot open those as /dev/stderr.
+  const needsPipe = process.platform === 'linux' && !stats.isSocket();
+  return startCopier(descriptor, needsPipe ? await openPipe() : []);
+}
+
+function openFile(descriptor: number, start: number): OutputStream {
+  const path = `/proc/self/fd/${descriptor}`;
+  if (!fs.existsSync(path)) throw new Error('a file can be read back only with /proc');
+  const file = fs.openSync(path, 'r');
+  const sizeNow = () => fs.fstatSync(descriptor).size;
+  // `> /dev/stderr` truncates the file, and then writes at an offset of its own.
+  return {
+    async flush(text) {
+      if (text === '') return;
+      const offset = /\d+/.exec(fs.readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1'));
+      if (Number(offset) < sizeNow()) fs.appendFileSync(path, text);
+      else await writeError(text);
+    },
+    read() {
+      const [size, tail, chunk] = [sizeNow(), new OutputTail(), Buffer.alloc(64 * 1024)];
+      for (let at = size < start ? 0 : start; at < size; at += chunk.length)
+        tail.add(chunk.subarray(0, fs.readSync(file, chunk, 0, chunk.length, at)), 0);
+      return tail.record;
+    },
+  };
+}
+
+/** Node cannot create an anonymous pipe, so it takes one from a shell. Opening a named one would block once it has no reader. */
+async function openPipe(): Promise<number[]> {
+  const script = 'exec 3<&0; : | { exec 4<&0; read id _ </proc/self/stat; echo $id; read _ <&3; }';
+  const shell = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'pipe', 'ignore'], env: {} });
   try {
-    const stats = fstatSync(DESCRIPTORS[name]);
-    if (!stats.isFile()) return null;
-    return { name, reader: openSync(`/proc/self/fd/${DESCRIPTORS[name]}`, 'r'), start: stats.size };
+    const [id] = await Promise.race([once(shell.stdout, 'data'), once(shell, 'close')]);
+    return ['r', 'w'].map((mode) => fs.openSync(`/proc/${Number(`${id}`)}/fd/4`, mode));
   } catch {
-    return null;
+    throw new Error('a pipe can be copied only with /proc and /bin/sh');
+  } finally {
+    shell.stdin?.destroy();
   }
 }
 
-interface NamedPipe {
-  readonly reader: number;
-  /** Stays open when the stream closes `reader`. */
-  spareReader: number | undefined;
-  readonly writer: number;
-}
-
-/** Null without `mkfifo`, and in runtimes that cannot make a socket from a descriptor. */
-function openNamedPipe(path: string): NamedPipe | null {
-  if (process.platform === 'win32' || process.versions.bun || process.versions.deno) return null;
-  if (spawnSync('mkfifo', [path], { stdio: 'ignore' }).status !== 0) return null;
-  const openReader = () => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  return { reader: openReader(), spareReader: openReader(), writer: openSync(path, 'w') };
-}
-
-function haveOneDestination(): boolean {
-  const [stdout, stderr] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })];
-  return stdout.ino !== 0n && stdout.ino === stderr.ino && stdout.dev === stderr.dev;
+async function startCopier(destination: number, [reader, writer]: number[]): Promise<OutputStream> {
+  // In a session of its own, it outlasts a signal to the group, after which the command may still write.
+  const copier = spawn(ownBinary(), helperArguments('output-copier.js', 'copyOutput'), {
+    stdio: [reader ?? 'pipe', destination, 'ignore', 'ipc'],
+    env: { ...process.env, VALKEY_TS_COPIER: '1', NODE_OPTIONS: '', NODE_EXTRA_CA_CERTS: '' },
+    detached: true,
+  }).on('error', () => {});
+  if (reader !== undefined) fs.closeSync(reader);
+  const clock = new SystemClock();
+  let [record, isAwaited, heardAtMs]: [StreamRecord | null, boolean, number] = [null, true, 0];
+  copier.on('message', (message: StreamRecord | 'ready' | 'progress') => {
+    heardAtMs = clock.elapsedMs();
+    if (message !== 'progress') isAwaited = false;
+    if (typeof message === 'object') record = message;
+  });
+  const answer = async (isHurried = () => false) => {
+    const startMs = clock.elapsedMs();
+    const limitMs = () =>
+      isHurried() ? startMs + HURRIED_MS : Math.max(startMs, heardAtMs) + STALLED_MS;
+    while (isAwaited && copier.connected && clock.elapsedMs() < limitMs()) await sleep(clock, 1);
+  };
+  await answer();
+  if (isAwaited) {
+    copier.kill('SIGKILL');
+    throw new Error('its reader has left, or no process could be started to copy it');
+  }
+  return {
+    input: writer ?? (copier.stdin as Writable),
+    flush(text, isHurried) {
+      if (!copier.connected) return writeError(text);
+      isAwaited = true;
+      copier.send(text);
+      return answer(isHurried);
+    },
+    read: () => record ?? 'its reader has stalled, or the process that copied it was killed',
+  };
 }

@@ -17,7 +17,7 @@ import { Hints } from './hints.js';
 import type { Interrupts } from './interrupts.js';
 import { serveWorkers } from './isolation.js';
 import { type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
-import type { OutputRelay } from './output-relay.js';
+import { flushOutput, type OutputStream } from './output-relay.js';
 import { RunReport } from './run-report.js';
 import {
   consoleUrlOf,
@@ -112,13 +112,13 @@ export class RunServers {
     { code, hasStarted }: CommandResult,
     routes: Routes,
     interrupts: Interrupts,
-    output: OutputRelay | null,
+    output: readonly OutputStream[],
   ): Promise<number> {
     const { args, hints } = this;
     // The last client may not have been accepted yet.
     await loopIterations(2);
     await interrupts.waitForClients(() => hints.hasClients, tell);
-    await output?.finish();
+    await flushOutput(output, interrupts);
     // The last messages are worth waiting for, as nobody needs the servers anymore.
     this.stopBuffering();
     const events = readEvents(this.run);
@@ -126,12 +126,9 @@ export class RunServers {
     if (this.workerCount?.() === 0) tell(NO_WORKERS);
     const summary = this.summary.finish(events);
     const isRejected = args.failsOnRejections && summary !== '';
+    const failure = `The command exited with code ${code}.\n${summary}`;
     if (hasStarted && (code !== 0 || isRejected))
-      this.report?.write(
-        args.command[0],
-        `The command exited with code ${code}.\n${summary}`,
-        output?.readTail(),
-      );
+      await this.report?.write(args.command[0], failure, output);
     const isSaved = await saveAll(this.running, tell);
     if (summary !== '') tell(summary);
     if (!isSaved) tell('the data could not be saved');
