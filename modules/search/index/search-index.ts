@@ -335,15 +335,15 @@ export class SearchIndex {
 
   /** Whether queries do not have their full speed and recall yet. */
   get isBuilding(): boolean {
-    return !this.isReady || this.vectorIndexes.some((one) => one.unlinked + one.owedProbes > 0);
+    return !this.isReady || this.vectorIndexes.some((one) => one.unlinked > 0 || !one.isSound);
   }
 
-  /** Takes one deleted vector out of its graph, links one, or repairs a restored graph. Returns false if nothing was waiting. */
+  /** Takes one deleted vector out of its graph, repairs a restored graph, or links one vector. Returns false if nothing was waiting. */
   graphStep(): boolean {
     return (
       this.vectorIndexes.some((vectors) => vectors.purgeNext()) ||
-      this.linkStep() ||
-      this.vectorIndexes.some((vectors) => vectors.probeNext())
+      this.vectorIndexes.some((vectors) => vectors.repairNext()) ||
+      this.linkStep()
     );
   }
 

@@ -46,10 +46,10 @@ function nameOf({ alias, database, index }: GraphHeader): string {
   return `field ${JSON.stringify(alias)} of index ${JSON.stringify(index)} in database ${database}`;
 }
 
-/** A graph that is itself being restored has no valid links yet. */
+/** A graph that is being restored has no valid links yet. One that is being repaired would look whole in the file. */
 function* piecesOf(fields: readonly GraphField[]): Generator<Uint8Array | null, void> {
   for (const { header, owner, vectors } of fields) {
-    if (owner.isClosed || vectors.isRestoring || vectors.graph === null) continue;
+    if (owner.isClosed || !vectors.isSound || vectors.graph === null) continue;
     for (const piece of writeGraph(vectors.graph, header, owner.keyspace.singleton(Crc64))) {
       yield piece;
       if (owner.isClosed) break;

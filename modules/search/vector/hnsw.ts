@@ -188,6 +188,49 @@ export class Graph {
     }
   }
 
+  /** Traverses layer 0 from the entry, and gives each node that it does not reach a link from a near one that it does. */
+  *connect(): CpuSteps {
+    const { links, list, nodes, walk } = this;
+    const budget = new WorkBudget();
+    const [reached, open] = [new Uint8Array(nodes.capacity), new Int32Array(nodes.capacity)];
+    let size = 0;
+    const reach = (node: number): void => {
+      if (reached[node] !== 0) return;
+      reached[node] = 1;
+      open[size++] = node;
+    };
+    reach(this.entry);
+    for (let node = 0; node < reached.length; node++) {
+      while (size > 0) {
+        const from = open[--size] as number;
+        const count = links.levelOf(from) < 0 ? 0 : links.read(from, 0, list);
+        for (let i = 0; i < count; i++) reach(list[i] as number);
+        if (budget.shouldYield(Cost.lookup)) yield;
+      }
+      if (budget.shouldYield(1)) yield;
+      if (reached[node] !== 0 || links.levelOf(node) < 0) continue;
+      this.measureFrom(node);
+      walk.begin(this.entry, 0, 1);
+      walk.advance(ALL_STEPS);
+      // `link` could cut another path. Here, a link that has to make room continues from the node.
+      this.force(node, this.force(walk.found.top, node));
+      reach(node);
+      yield;
+    }
+  }
+
+  /** Adds a link on layer 0. In a full list it replaces the last one, and returns its target; otherwise `to`. */
+  private force(from: number, to: number): number {
+    const { links, list } = this;
+    if (from === to || links.has(from, to, 0)) return to;
+    const count = links.read(from, 0, list);
+    const at = Math.min(count, links.limit(0) - 1);
+    const displaced = at < count ? (list[at] as number) : to;
+    list[at] = to;
+    links.write(from, 0, list, at + 1);
+    return displaced;
+  }
+
   /** Returns up to `k` near nodes, the nearest first. Pauses after each `steps` nodes. */
   *search(
     query: Float32Array,

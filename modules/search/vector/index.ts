@@ -65,8 +65,8 @@ export class VectorIndex {
   readonly graph: Graph | null;
   /** From `beginRestoring` until `restore` has ended. Nothing may be linked or searched meanwhile. */
   private restoration: Restoration | null = null;
-  /** The probes that a restored graph still needs, because it has lost nodes. */
-  owedProbes = 0;
+  /** What a graph still needs that was restored from a stale one. Meanwhile, a search scans all vectors. */
+  private repair: CpuSteps | null = null;
   private readonly decoded: Float32Array;
   readonly rowsPerStep: number;
   /** Their numbers are -1, -2 and so on. */
@@ -108,12 +108,15 @@ export class VectorIndex {
     return true;
   }
 
-  /** Makes one of the `owedProbes`. Returns false if there was none. */
-  probeNext(): boolean {
-    if (this.owedProbes === 0) return false;
-    this.owedProbes--;
-    this.graph?.probeNext();
-    return true;
+  /** Takes one step of the repair. Returns false if there was none. */
+  repairNext(): boolean {
+    if (this.repair?.next().done) this.repair = null;
+    return this.repair !== null;
+  }
+
+  /** Whether the graph may be searched and saved. */
+  get isSound(): boolean {
+    return this.restoration === null && this.repair === null;
   }
 
   get isRestoring(): boolean {
@@ -130,7 +133,7 @@ export class VectorIndex {
 
   /** Links the vectors that have their saved links. To be called when all are stored. */
   *restore(): CpuSteps {
-    if (this.restoration !== null) this.owedProbes = yield* this.restoration.link();
+    if (this.restoration !== null) this.repair = yield* this.restoration.link();
     this.endRestoring();
   }
 
@@ -291,7 +294,8 @@ export class VectorIndex {
 
   /** Returns documents that include the `k` nearest. */
   private *find(vector: Float32Array, query: KnnQuery): Generator<void, number[]> {
-    const { graph, nodes, size } = this;
+    const { nodes, size } = this;
+    const graph = this.isSound ? this.graph : null;
     const { efRuntime = this.options.efRuntime, filter, k, prefilterRatio = 0.001 } = query;
     const matches = Math.min(size, filter?.size ?? size);
     if (k === 0 || matches === 0) return [];

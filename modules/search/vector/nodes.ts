@@ -70,16 +70,15 @@ export class Nodes {
     return node;
   }
 
-  /** Makes an unlinked node the last linked one: it swaps rows with the first unlinked one. */
-  link(node: number): void {
-    this.place(this.ofRow[this.linked] as number, this.rows[node] as number);
-    this.place(node, this.linked++);
+  /** Gives a node another row. The node of that row takes its old one. */
+  swap(node: number, row: number): void {
+    this.place(this.ofRow[row] as number, this.rows[node] as number);
+    this.place(node, row);
   }
 
   /** Makes a linked node the first unlinked one: it swaps rows with the last linked one. */
   unlink(node: number): void {
-    this.place(this.ofRow[--this.linked] as number, this.rows[node] as number);
-    this.place(node, this.linked);
+    this.swap(node, --this.linked);
   }
 
   /** Removes a node. That of the last row takes its row. */

@@ -3,7 +3,10 @@
  *
  * While the vectors are stored, each takes the block of its saved node, but stays unlinked. `link` then translates the
  * saved numbers in the lists, and drops each link that has no valid target. A node that has lost many links stays
- * unlinked, and is inserted again like a new one.
+ * unlinked, and `repair` inserts it again.
+ *
+ * Any lost link may have been the only way to a group of nodes. So a stale graph is neither searched nor saved until
+ * `repair` has ended.
  */
 import { NONE, type Ref } from '../../../datatypes/store/arena.js';
 import { Cost, type CpuSteps, WorkBudget } from '../store/work-budget.js';
@@ -57,12 +60,15 @@ export class Restoration {
   /** To be called while the node still has its block. */
   removed(node: number): void {
     const number = ~this.graph.links.stampOf(node);
-    if (this.nodeOf(number) === node) this.saved.nodes.set(number, NO_NODE);
+    if (this.nodeOf(number) !== node) return;
+    this.saved.nodes.set(number, NO_NODE);
+    this.takenBlocks--;
   }
 
-  /** Vectors may be stored and removed between its steps. Returns the number of probes that the graph needs. */
-  *link(): CpuSteps<number> {
+  /** Vectors may be stored and removed between its steps. Returns the steps of the repair, if the graph needs one. */
+  *link(): CpuSteps<CpuSteps | null> {
     const { graph, saved } = this;
+    const { nodes } = graph;
     const isTooStale = this.takenBlocks < saved.size * (1 - MAX_LOST_NODES);
     this.isLinking = true;
     yield* this.forEachUnlinked((node, original) => {
@@ -72,11 +78,27 @@ export class Restoration {
     });
     yield* this.forEachUnlinked((node, original) => {
       if (graph.links.levelOf(original) < 0 || !graph.mayBeCopy(node, original)) return;
-      this.markLinked(node);
+      this.move(node, nodes.linked++);
       graph.links.addCopy(original, node);
     });
-    const lostNodes = (this.takenBlocks * this.lostLinks) / (this.links || 1);
-    return Math.ceil(PROBES_PER_REMOVAL * lostNodes);
+    // Only the links show the nodes that are missing from the file.
+    const lostShare = this.lostLinks / (this.links || 1);
+    const lostNodes = Math.max(saved.size - this.takenBlocks, this.takenBlocks * lostShare);
+    if (isTooStale || (lostNodes === 0 && nodes.linked === nodes.size)) return null;
+    // The rest of the saved nodes move ahead of the new ones, so that the repair need not wait for those.
+    let end = nodes.linked;
+    yield* this.forEachUnlinked((node) => {
+      if ((nodes.rows[node] as number) >= end) this.move(node, end++);
+    });
+    return this.repair(end, PROBES_PER_REMOVAL * lostNodes);
+  }
+
+  /** @param end - No node that has lost its links has this row or a later one: a removal only moves rows down. */
+  private *repair(end: number, probes: number): CpuSteps {
+    const { graph } = this;
+    for (; graph.nodes.linked < Math.min(end, graph.nodes.size); yield) graph.linkNext();
+    for (let i = 0; i < probes; i++, yield) graph.probeNext();
+    yield* graph.connect();
   }
 
   /** Visits the nodes that have a saved vector, each with the node that has the block of that vector. */
@@ -109,7 +131,7 @@ export class Restoration {
       for (let i = 0; i < length; i++) {
         const other = this.nodeOf(list[i] as number);
         if (other === NO_NODE || other === node || includes(list, count, other)) continue;
-        if (layer === 0 || links.plannedLevelOf(other) >= layer) list[count++] = other;
+        list[count++] = other;
       }
       links.write(node, layer, list, count);
       total += length;
@@ -128,16 +150,16 @@ export class Restoration {
 
   private adopt(node: number): void {
     const { graph } = this;
-    this.markLinked(node);
+    this.move(node, graph.nodes.linked++);
     const lead = graph.links.levelOf(node) - graph.links.levelOf(graph.entry);
     if (lead > 0 || (lead === 0 && graph.links.stampOf(node) === ~this.saved.entry))
       graph.entry = node;
   }
 
-  private markLinked(node: number): void {
+  private move(node: number, row: number): void {
     const { nodes, rows } = this.graph;
-    rows.swap(nodes.rows[node] as number, nodes.linked);
-    nodes.link(node);
+    rows.swap(nodes.rows[node] as number, row);
+    nodes.swap(node, row);
   }
 }
 
