@@ -21,6 +21,7 @@ import { findReference, needReference } from '../helpers/reference.js';
 import { floats, startWithSearch, wordsOf } from '../helpers/search.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { untilReply } from '../helpers/until.js';
+import { checkedSlices, ownRecall } from '../helpers/vector-graph.js';
 
 const FIELD_NAME = Buffer.from('valkey-ts-hint:Vk-Search');
 const OF_FIELD = 'saved graph of field "v" of index "graph" in database 0';
@@ -394,6 +395,87 @@ t.test('a graph that has lost its oldest nodes has the recall of a new one', asy
     // Two new graphs of so few vectors differ by chance: of 100 with the same vectors, the worst was 0.08 below the median.
     t.ok(recalls[0] > recalls[1] - (isRebuilt ? 0.1 : 0.03), `without ${share}: ${recalls}`);
   }
+});
+
+/** Fills an index with tight clusters, and saves its graph. Key `n` is in cluster `n % 10`. */
+async function startClustered(t, shape) {
+  const [server, random] = [await start(t), seeded(t)];
+  const count = runSize(1200, 1200, 4000);
+  const centres = Array.from({ length: 10 }, () => Array.from({ length: 8 }, () => random.unit()));
+  const near = (n) => floats(...centres[n % 10].map((x) => 20 * x - 10 + random.unit()));
+  await createIndexes(server, { dimensions: 8, ...shape });
+  await server.call('FT.DROPINDEX', 'exact');
+  for (let n = 0; n < count; n++) await server.call('HSET', n, 'v', near(n));
+  const file = savedBytes(server.engine);
+  /** Loads the present keys with the saved graph. */
+  const beginStaleLoad = () =>
+    server.beginLoad(fileWith(split(savedBytes(server.engine)).head, split(file).pieces));
+  return { ...server, beginStaleLoad, count, file, near, random };
+}
+
+for (const shape of [{ m: 16 }, { m: 4, metric: 'COSINE' }, { m: 8, metric: 'IP' }]) {
+  t.test(`no slice of a restoration hides a vector: ${JSON.stringify(shape)}`, async (t) => {
+    const server = await startClustered(t, shape);
+    const { count, random } = server;
+    const deletions = {
+      'by age': (n, share) => n < share * count,
+      'by cluster': (n, share) => n % 10 < 10 * share,
+      'at random': (_n, share) => random.unit() < share,
+    };
+    for (const [name, isDeleted] of Object.entries(deletions)) {
+      for (const share of runSize([0.1, 0.3], [0.01, 0.1, 0.2, 0.3, 0.45])) {
+        server.load(server.file);
+        const keys = Array.from({ length: count }, (_, n) => n);
+        await server.call('DEL', ...keys.filter((n) => isDeleted(n, share)));
+        finish(server.index().complete());
+        const before = ownRecall(server.index());
+        server.beginStaleLoad();
+        // A graph that has lost over a third of its nodes is not restored, but built by insertion.
+        for (const _ of checkedSlices(server.index(), share > 1 / 3 ? count : 0));
+        const after = ownRecall(server.index());
+        t.ok(after >= before - 0.03, `${share} ${name}: ${before}, then ${after}`);
+      }
+    }
+  });
+}
+
+t.test('no vector is hidden by changes before and during a repair, or by a save', async (t) => {
+  const server = await startClustered(t, { m: 16 });
+  const { count, near, random } = server;
+  for (let n = 0; n < 0.1 * count; n++) {
+    await server.call('PEXPIRE', n, 1);
+    await server.call('HSET', n + 0.1 * count, 'v', near(n));
+    await server.call('HSET', n + count, 'v', near(n));
+  }
+  await server.clock.advance(2);
+  server.beginStaleLoad();
+  let [slice, file, unlinked] = [0, null, 0];
+  for (const usesGraph of checkedSlices(server.index(), count / 100)) {
+    if (server.index().isReady) file ??= savedBytes(server.engine);
+    if (usesGraph) unlinked ||= server.vectors().unlinked;
+    if (++slice % 40 > 0) continue;
+    const key = random.int(count);
+    await server.call(...(random.int(2) ? ['DEL', key] : ['HSET', key, 'v', near(key)]));
+  }
+  t.ok(ownRecall(server.index()) > 0.97);
+  t.ok(unlinked > 0.1 * count, 'the repair does not wait for the new vectors');
+  t.equal(file.includes(FIELD_NAME), false, 'a graph with gaps would look whole in the file');
+});
+
+t.test('a graph is repaired if it loses vectors while its links are translated', async (t) => {
+  const server = await startClustered(t, { m: 16 });
+  server.beginLoad(server.file);
+  while (server.vectors().graph.nodes.linked === 0) server.index().backfillStep();
+  await server.call('DEL', ...Array.from({ length: 0.3 * server.count }, (_, n) => n));
+  for (const _ of checkedSlices(server.index(), server.count / 100));
+  t.ok(ownRecall(server.index()) > 0.97);
+
+  server.beginLoad(server.file);
+  const { nodes } = server.vectors();
+  while (nodes.linked < server.count - 70) server.index().backfillStep();
+  await server.call('DEL', server.index().documents.keyOf(nodes.documents[server.count - 1]));
+  finish(server.index().catchUp());
+  t.equal(server.vectors().isSound, false, 'also if the links to the vector are translated');
 });
 
 t.test('slots that move during and after a save leave a stale graph', async (t) => {

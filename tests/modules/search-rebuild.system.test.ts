@@ -11,6 +11,7 @@ import { startCommand, temporaryFolder } from '../helpers/program.js';
 import { floats, SLOW_REBUILD, startWithSearch } from '../helpers/search.js';
 import { seeded } from '../helpers/seeded.js';
 import { until, untilReply } from '../helpers/until.js';
+import { checkedSlices, ownRecall } from '../helpers/vector-graph.js';
 
 const COUNT = 1000;
 const REBUILDING = 'LOADING: search indexes are being rebuilt';
@@ -124,6 +125,26 @@ for (const [name, load] of Object.entries(LOADS)) {
     t.equal(await readiness(), REBUILDING);
     t.strictSame(await guesses(server), before);
     t.matchStrict(await infoOf(server), { num_docs: COUNT, state: 'ready' });
+  });
+
+  t.test(`after ${name}, a graph without its oldest vectors hides no other`, async (t) => {
+    const random = seeded(t);
+    const first = await start(t, { config });
+    await createIndexes(first.server);
+    await fill(first.server, random);
+    if (name === 'an AOF') {
+      await first.server.call('BGREWRITEAOF');
+      await untilReply(() => first.server.call('INFO', 'persistence'), /aof_rewrite_in_progress:0/);
+    }
+    // The clock is held, so their nodes are still in the graph when it is saved.
+    await first.server.call('DEL', ...Array.from({ length: 0.3 * COUNT }, (_, n) => `k${n}`));
+
+    const { server } = (await load(t, first.server)) ?? first;
+    const { registry } = server.engine.modules.loaded.find((one) => one.state?.registry).state;
+    const index = registry.all.find(({ schema }) => schema.name === 'graph');
+    for (const _ of checkedSlices(index));
+    t.ok(index.field('v').vectors.index.graph.insertions < 0.7 * COUNT, 'a part is restored');
+    t.ok(ownRecall(index) > 0.97);
   });
 
   t.test(`after ${name}, a server is ready and answers before its graph is linked`, async (t) => {
