@@ -7,7 +7,7 @@
 import { dirname } from 'node:path';
 import { isError } from '../protocol/thrown.js';
 import { closeQuietly, type Disk, type DiskFile, withFileAsync, writeWhole } from './disk.js';
-import type { SnapshotSink } from './snapshot.js';
+import { FULL_BYTES, type SnapshotSink } from './snapshot.js';
 
 /** The step at which the operating system reported an error. */
 export type FileStep = 'open' | 'write' | 'rename' | 'directory';
@@ -30,8 +30,6 @@ const SYNC_EVERY_BYTES = 4 * 1024 * 1024;
 const MAX_SPARES = 16;
 const SMALLEST_SPARE_BYTES = 64 * 1024;
 const MAX_SPARE_BYTES = 1024 * 1024;
-/** With this many bytes queued, a snapshot pauses. */
-const FULL_BYTES = 4 * 1024 * 1024;
 
 export interface FileOptions {
   readonly disk: Disk;
@@ -135,11 +133,12 @@ export class BlockingFile implements SnapshotSink {
 export class BackgroundFile implements SnapshotTarget {
   /** Number of bytes that it was given. */
   size = 0;
+  /** @internal */
+  queuedBytes = 0;
   private readonly onFailure: (failure: FileFailure) => void;
   private readonly options: FileOptions;
   private readonly queue: Uint8Array[] = [];
   private readonly spares = new BufferPool();
-  private queuedBytes = 0;
   private unsyncedBytes = 0;
   /** Whether all bytes were queued. */
   private isEnded = false;

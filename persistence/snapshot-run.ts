@@ -56,6 +56,7 @@ export class SnapshotRun {
   constructor(parts: RunParts) {
     this.parts = parts;
     this.snapshot = parts.snapshot;
+    this.snapshot.fail = (reason) => this.fail(reason);
     this.startMs = parts.clock.elapsedMs();
     this.untilMs = this.startMs;
     this.isSliceOver = () =>
@@ -76,6 +77,11 @@ export class SnapshotRun {
     this.snapshot.abandon();
   }
 
+  private fail(error: unknown): void {
+    this.stop();
+    this.parts.onFailure(error);
+  }
+
   /**
    * Writes synchronously for up to `ms`. If the sink fills up, or `rdb-key-save-delay` is set, it continues in slices.
    */
@@ -90,8 +96,7 @@ export class SnapshotRun {
     try {
       if (!this.snapshot.step(isOver)) return this.isStopped;
     } catch (error) {
-      this.stop();
-      this.parts.onFailure(error);
+      this.fail(error);
       return true;
     }
     if (this.isStopped) return true;

@@ -42,6 +42,8 @@ export interface SnapshotSink {
   write(bytes: Uint8Array): void;
   /** Whether much is queued. The scan then pauses, but entries about to change are still written. */
   readonly isFull: boolean;
+  /** What it has been given and not passed on yet. @internal */
+  readonly queuedBytes?: number;
   /** Calls `task` once, as soon as the sink is no longer full. A sink without this is asked again and again. */
   whenReady?(task: () => void): void;
   /** A written buffer to reuse: allocating new ones makes V8 collect garbage more often. */
@@ -69,6 +71,8 @@ export interface SlotSet {
   from(slot: number): number;
 }
 
+/** With this many bytes queued, a file or a replica's connection is full. @internal */
+export const FULL_BYTES = 4 * 1024 * 1024;
 const CHUNK_BYTES = 256 * 1024;
 /** Extra room in a chunk for the entry that exceeds its size. */
 const CHUNK_SLACK_BYTES = 64 * 1024;
@@ -119,8 +123,9 @@ export class Snapshot implements SnapshotGuard {
   copyOnWriteBytes = 0;
   /** Pause before the next step, in ms. */
   pauseMs = 0;
-  /** The bytes that the sink has got since it last had room. */
-  private forcedBytes = 0;
+  /** Its `SnapshotRun` sets this. @internal */
+  fail: (reason: string) => void = () => {};
+  private handedOverBytes = 0;
   /** For how many of `keysDone` there was a pause. */
   private keysDelayed = 0;
 
@@ -277,7 +282,12 @@ export class Snapshot implements SnapshotGuard {
 
   /** @internal */
   get overflowBytes(): number {
-    return this.sink.isFull ? this.forcedBytes : 0;
+    return Math.max(0, (this.sink.queuedBytes ?? 0) + this.sideEncoder.out.size - FULL_BYTES);
+  }
+
+  /** @internal */
+  get deliveredBytes(): number {
+    return this.handedOverBytes - (this.sink.queuedBytes ?? 0);
   }
 
   /** An error fails the snapshot, as in `beforeChange`. */
@@ -452,7 +462,7 @@ export class Snapshot implements SnapshotGuard {
     if (this.failure !== null) throw this.failure.error;
     const bytes = this.out.takeAll(next ?? this.emptyChunk());
     this.crc?.update(bytes);
-    this.forcedBytes = this.sink.isFull ? this.forcedBytes + bytes.length : 0;
+    this.handedOverBytes += bytes.length;
     this.sink.write(bytes);
   }
 

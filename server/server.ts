@@ -50,6 +50,7 @@ import { KeyspaceHooks } from './keyspace/hooks.js';
 import { Maxmemory } from './keyspace/maxmemory.js';
 import { MemoryUsage } from './keyspace/memory-usage.js';
 import { Notifications } from './keyspace/notifications.js';
+import { SnapshotWait } from './keyspace/snapshot-wait.js';
 import { ServerLifecycle, type ServerProcess } from './lifecycle.js';
 import { cachedTemplate } from './metrics/cached-template.js';
 import { CommandLog } from './metrics/command-log.js';
@@ -144,6 +145,8 @@ export class Server {
 
   readonly memoryUsage: MemoryUsage;
   readonly maxmemory: Maxmemory;
+  /** @internal */
+  readonly snapshotWait: SnapshotWait;
   readonly keyspaceHooks: KeyspaceHooks;
   readonly expiryPolicy: ExpiryPolicy;
   readonly garbage: GarbageCollection;
@@ -223,6 +226,7 @@ export class Server {
 
     this.memoryUsage = new MemoryUsage(context, this);
     this.maxmemory = new Maxmemory(context, this);
+    this.snapshotWait = new SnapshotWait(context, this);
     this.clientEviction = new ClientEviction(context, this.clients);
     this.keyspaceHooks = new KeyspaceHooks(context, this);
     this.expiryPolicy = new ExpiryPolicy(context, this.maxmemory);
@@ -246,7 +250,6 @@ export class Server {
     this.pushes = new PushQueue(this.clients, this.replies);
     this.tracking = new Tracking(context, this);
     this.pubsub = new Pubsub(context, this.clients, this.pushes);
-    new Notifications(context, this.pubsub);
     this.monitors = new Monitors(context.clock, this.clients, this.replies);
 
     this.watchedKeys = new WatchedKeys(context, this.clients);
@@ -269,6 +272,7 @@ export class Server {
 
   private finishSetup(): void {
     const { clock, config, cron, stats } = this.context;
+    new Notifications(this.context, this.pubsub);
     if (config.values.clusterEnabled) this.makeClusterParts();
     this.context.keyspace.heap.owner = heapOwnerOf(this.context, this);
     refuseTooManyClients(config);

@@ -7,8 +7,12 @@ import type { Database } from './database.js';
  * before that changes.
  */
 export interface SnapshotGuard {
-  /** How much has been written for keys that were about to change, while the receiver had no room. @internal */
+  /** How much waits for the receiver beyond a full queue, because keys were about to change. @internal */
   readonly overflowBytes: number;
+  /** How much the receiver has taken. @internal */
+  readonly deliveredBytes: number;
+  /** Ends it as after an error of its receiver. @internal */
+  fail(reason: string): void;
   /** The entry or its value is about to change or to be removed. May be called several times for one change. */
   beforeChange(database: Database, ref: Ref): void;
   /**

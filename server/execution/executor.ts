@@ -37,6 +37,7 @@ import type { ServerContext } from '../context/context.js';
 import type { ServerEffects } from '../context/effects.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
+import type { SnapshotWait } from '../keyspace/snapshot-wait.js';
 import type { Stats } from '../metrics/stats.js';
 import type { Monitors } from '../pubsub/monitor.js';
 import type { PushQueue } from '../pubsub/push-queue.js';
@@ -79,6 +80,8 @@ export interface ExecutorParts {
   readonly replication: Pick<Replication, 'refuseReply'>;
   readonly access: Pick<Access, 'isLimited' | 'allowsAtOnce' | 'refuseQueued'>;
   readonly maxmemory: Pick<Maxmemory, 'hasRoomFor'>;
+  /** @internal */
+  readonly snapshotWait: Pick<SnapshotWait, 'holds'>;
   readonly pause: Pick<ClientPause, 'scope' | 'held' | 'holds'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies' | 'choose'>;
   readonly watchedKeys: Pick<WatchedKeys, 'endTransaction'>;
@@ -336,6 +339,7 @@ export class Executor implements CommandRunner {
       pause.held.hold(client);
       return;
     }
+    if (entry !== undefined && this.parts.snapshotWait.holds(client, entry, request)) return;
     const refused = faulty ?? gate.refuse(client, entry, request);
     if (refused !== null || entry === undefined) {
       this.refuse(

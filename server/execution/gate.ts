@@ -22,6 +22,7 @@ import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-
 import type { ServerContext } from '../context/context.js';
 import type { ExpiryPolicy } from '../keyspace/expiry-policy.js';
 import type { Maxmemory } from '../keyspace/maxmemory.js';
+import type { SnapshotWait } from '../keyspace/snapshot-wait.js';
 import type { Aof } from '../persistence/aof.js';
 import type { RdbSave } from '../persistence/rdb-save.js';
 import type { Monitors } from '../pubsub/monitor.js';
@@ -43,6 +44,8 @@ export interface GateParts {
   readonly redirects: Pick<Redirects, 'refuse' | 'beginTurn'> | null;
   readonly pause: Pick<ClientPause, 'scope'>;
   readonly maxmemory: Pick<Maxmemory, 'refuse'>;
+  /** @internal */
+  readonly snapshotWait: Pick<SnapshotWait, 'isLagging'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies'>;
   readonly rdbSave: Pick<RdbSave, 'refusesWrites'>;
   readonly aof: Pick<Aof, 'diskError'>;
@@ -140,7 +143,7 @@ export class Gate {
     if (!client.limits.authenticated || client.options.replyMode !== ReplyMode.on) return false;
     if (client.subscriptions !== null || client.isMonitor) return false;
     if (context.dataset.isLoading || context.busy !== null || this.session !== null) return false;
-    if (this.diskRefusal !== null) return false;
+    if (this.diskRefusal !== null || parts.snapshotWait.isLagging) return false;
     if (parts.pause.scope !== null || parts.expiryPolicy.varies) return false;
     if (parts.replication.replicas.lacksMinReplicas || client.isReplica) return false;
     if (parts.replicaLimits.isStale || parts.replicaLimits.redirects(client)) return false;

@@ -18,6 +18,7 @@ import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
 import { ROUND_USEC } from '../context/urgency.js';
 import type { Timing } from '../execution/timing.js';
+import type { SnapshotWait } from '../keyspace/snapshot-wait.js';
 
 /** A turn is over after this many bytes of requests, when it also ran that many requests or took that long. */
 const TURN_BYTES = 16 * 1024;
@@ -28,6 +29,8 @@ const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
 export interface RoundRobinParts {
   readonly replies: Pick<Replies, 'flush'>;
+  /** @internal */
+  readonly snapshotWait: Pick<SnapshotWait, 'stopsReading'>;
   readonly executor: { readonly timing: Pick<Timing, 'lastReadMs'> };
 }
 
@@ -121,6 +124,7 @@ export class RoundRobin {
   readsOn(client: Client, hasMore: boolean): boolean {
     // A primary has no query buffer limit, so stop reading while it is held. `PrimaryStream` resumes.
     if (client.isPrimary && client.paused && client.input.end > MAX_HELD_BYTES) return false;
+    if (client.paused && this.parts.snapshotWait.stopsReading(client)) return false;
     if (hasMore && this.isOver) this.postpone(client);
     this.readOnFor = hasMore ? client : null;
     return !client.input.awaitsTurn;
@@ -149,7 +153,8 @@ export class RoundRobin {
     for (let left = this.waiting.length; left > 0 && !this.isRoundOver; left--) {
       const client = this.waiting.shift() as Client;
       this.runNextTurn(client);
-      if (!client.input.awaitsTurn && !client.closed) client.transport?.resumeReading();
+      if (client.input.awaitsTurn || client.closed) continue;
+      if (!this.parts.snapshotWait.stopsReading(client)) client.transport?.resumeReading();
     }
     // Clients that have just sent something get a round of their own.
     this.roundStartUsec = this.context.stats.turnsUsec;

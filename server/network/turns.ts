@@ -14,6 +14,7 @@ import type { CommandTable } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { Executor } from '../execution/executor.js';
 import type { Gate } from '../execution/gate.js';
+import type { SnapshotWait } from '../keyspace/snapshot-wait.js';
 import type { PrimaryStream } from '../replication/replica/primary-stream.js';
 import { Input } from './input.js';
 import { RoundRobin } from './round-robin.js';
@@ -24,6 +25,8 @@ export interface TurnsParts {
   readonly replies: Replies;
   readonly clientEviction: ClientEviction;
   readonly pause: ClientPause;
+  /** @internal */
+  readonly snapshotWait: SnapshotWait;
   readonly gate: Gate;
   readonly executor: Executor;
   readonly primaryStream: Pick<PrimaryStream, 'beginTurn' | 'endTurn' | 'received'>;
@@ -62,6 +65,7 @@ export class Turns {
     const { gate, pause } = this.parts;
     if (this.isServing || this.context.background.isRunning || this.isResuming) return false;
     if (this.executor.interceptor !== null || pause.scope !== null) return false;
+    if (this.parts.snapshotWait.isLagging) return false;
     return gate.session === null && client.input.handler === null && !client.isHeldUp;
   }
 

@@ -66,6 +66,11 @@ export class ExportLink implements SnapshotSink {
     return this.socket.writableNeedDrain;
   }
 
+  /** @internal */
+  get queuedBytes(): number {
+    return this.unsentSnapshotBytes;
+  }
+
   whenReady(task: () => void): void {
     this.socket.once('drain', task);
   }

@@ -2,12 +2,11 @@
 import { blockThread, loopIterations } from '../../../datatypes/event-loop.js';
 import type { Disk } from '../../../persistence/disk.js';
 import type { SnapshotTarget } from '../../../persistence/durable-file.js';
+import { FULL_BYTES } from '../../../persistence/snapshot.js';
 import type { Client } from '../../clients/state/client.js';
 import type { Transport } from '../../clients/state/transport.js';
 import type { ServerContext } from '../../context/context.js';
 
-/** With this many bytes unsent to the slowest replica, the snapshot pauses. */
-const FULL_BYTES = 4 * 1024 * 1024;
 const FILE_PIECE_BYTES = 256 * 1024;
 
 /** Sends an RDB to one replica, and counts the bytes that its socket has not accepted yet. */
@@ -86,7 +85,15 @@ export class DisklessTarget implements SnapshotTarget {
   }
 
   get isFull(): boolean {
-    return this.transfers.some(({ isOpen, unsentBytes }) => isOpen && unsentBytes >= FULL_BYTES);
+    return this.queuedBytes >= FULL_BYTES;
+  }
+
+  /** For the slowest replica. @internal */
+  get queuedBytes(): number {
+    return this.transfers.reduce(
+      (most, one) => Math.max(most, one.isOpen ? one.unsentBytes : 0),
+      0,
+    );
   }
 
   whenReady(task: () => void): void {
