@@ -88,21 +88,37 @@ export class PagePool {
   take(length: number, prefersMapped = COPIES_SHARED_FAST): ArrayBufferLike {
     const bytes = pageBytesFor(length);
     const { reserveBytes } = this;
-    for (let size = bytes, i = 0; i < SIZES_TRIED; size = pageBytesFor(size + 1), i++) {
-      if (this.oversizeBytes + size - bytes > Math.min(MAX_OVERSIZE_BYTES, reserveBytes / 2)) break;
+    const maxOversize = Math.min(MAX_OVERSIZE_BYTES, reserveBytes);
+    const spare = this.reuse(bytes, prefersMapped, SIZES_TRIED, maxOversize);
+    if (spare !== undefined) return spare;
+    this.dropSpare(Math.min(bytes, this.spareBytes - Math.min(MAX_MISMATCHED_BYTES, reserveBytes)));
+    if (this.droppedBytes >= Math.min(this.maxDroppedBytes, 2 * reserveBytes)) this.collect();
+    const maxOrdinary = COPIES_SHARED_FAST ? Math.min(MAX_ORDINARY_BYTES, reserveBytes) : Infinity;
+    const isMapped = prefersMapped || this.ordinaryBytes + bytes > maxOrdinary;
+    const page = this.allocate(bytes, isMapped);
+    if (!isMapped) this.ordinaryBytes += bytes;
+    return page;
+  }
+
+  /** As `take`, for a page that is recycled soon. Where few pages can be spare, a much larger one is better than a new one. @internal */
+  borrow(length: number): ArrayBufferLike {
+    const { reserveBytes } = this;
+    if (reserveBytes >= MAX_MISMATCHED_BYTES) return this.take(length);
+    const spare = this.reuse(pageBytesFor(length), COPIES_SHARED_FAST, Infinity, 2 * reserveBytes);
+    return spare ?? this.take(length);
+  }
+
+  /** The smallest spare page among the next `sizes` sizes, as long as all pages in use waste no more than `maxOversize`. */
+  private reuse(bytes: number, prefersMapped: boolean, sizes: number, maxOversize: number) {
+    for (let size = bytes, i = 0; i < sizes; size = pageBytesFor(size + 1), i++) {
+      if (i > 0 && this.oversizeBytes + size - bytes > maxOversize) break;
       const spare = this.takeSpare(size, prefersMapped) ?? this.takeSpare(size, !prefersMapped);
       if (spare === undefined) continue;
       if (size > bytes) this.oversize.set(spare, size - bytes);
       this.oversizeBytes += size - bytes;
       return spare;
     }
-    this.dropSpare(Math.min(bytes, this.spareBytes - Math.min(MAX_MISMATCHED_BYTES, reserveBytes)));
-    if (this.droppedBytes >= Math.min(this.maxDroppedBytes, reserveBytes)) this.collect();
-    const maxOrdinary = COPIES_SHARED_FAST ? Math.min(MAX_ORDINARY_BYTES, reserveBytes) : Infinity;
-    const isMapped = prefersMapped || this.ordinaryBytes + bytes > maxOrdinary;
-    const page = this.allocate(bytes, isMapped);
-    if (!isMapped) this.ordinaryBytes += bytes;
-    return page;
+    return undefined;
   }
 
   private takeSpare(bytes: number, isMapped: boolean): ArrayBufferLike | undefined {

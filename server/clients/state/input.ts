@@ -167,7 +167,7 @@ export class ClientInput {
   /** @param expectedBytes - The size to which the buffer will probably grow. */
   private resize(length: number, expectedBytes = length): void {
     const isPooled = length > MAX_UNPOOLED_BYTES;
-    const page = isPooled ? this.pool.take(Math.max(length, expectedBytes)) : null;
+    const page = isPooled ? this.pool.borrow(Math.max(length, expectedBytes)) : null;
     const resized = withView(page ? Buffer.from(page, 0, length) : Buffer.allocUnsafeSlow(length));
     copyBytes(this.bytes, 0, this.end, resized, 0);
     this.replace(resized, page);

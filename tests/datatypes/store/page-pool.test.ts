@@ -108,5 +108,14 @@ t.test('reserveBytes limits the idle pages while sizes change', async (t) => {
     takeMany(pool, 2, MIB / 2);
     mostIdle = Math.max(mostIdle, pool.idleBytes);
   }
-  t.ok(mostIdle <= 4 * MIB, `${mostIdle} bytes`);
+  t.ok(mostIdle <= 6 * MIB, `${mostIdle} bytes`);
+});
+
+t.test('where memory is short, a borrowed page may be much larger, within a limit', async (t) => {
+  const pool = new PagePool();
+  for (const page of takeMany(pool, 4, 2 * MIB)) pool.recycle(page);
+  const borrow = () => pool.borrow(MIB / 4).byteLength / MIB;
+  t.equal(borrow(), 0.25);
+  pool.reserveBytes = 2 * MIB;
+  t.strictSame([borrow(), borrow(), borrow()], [2, 2, 0.25]);
 });
