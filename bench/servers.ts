@@ -57,12 +57,9 @@ export function watchedContestants(): readonly [Contestant, Contestant] {
 export class MeasuredServer {
   readonly name: string;
   readonly port: number;
-  /** The log until the server was ready. */
-  readonly startupLog: string;
   private readonly child: ChildProcess;
 
-  private constructor(name: string, port: number, child: ChildProcess, startupLog: string) {
-    this.startupLog = startupLog;
+  private constructor(name: string, port: number, child: ChildProcess) {
     this.name = name;
     this.port = port;
     this.child = child;
@@ -79,7 +76,7 @@ export class MeasuredServer {
     const child = spawn(program, [...args, ...settings, ...more(port)], {
       stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
     });
-    const startupLog = await new Promise<string>((resolve, reject) => {
+    await new Promise<void>((resolve, reject) => {
       child.once('error', reject);
       child.once('exit', (code) =>
         reject(new Error(`Cannot start ${name}: it ended with ${code}`)),
@@ -87,10 +84,10 @@ export class MeasuredServer {
       let log = '';
       child.stdout?.setEncoding('utf8').on('data', (text: string) => {
         log += text;
-        if (log.includes('Ready to accept connections')) resolve(log);
+        if (log.includes('Ready to accept connections')) resolve();
       });
     });
-    return new MeasuredServer(name, port, child, startupLog);
+    return new MeasuredServer(name, port, child);
   }
 
   /** Waits for the work that follows startup, such as the warm-up and the start of the log's thread. */
@@ -148,11 +145,6 @@ export class MeasuredServer {
   /** The most that `residentBytes` has been. */
   peakResidentBytes(): number {
     return this.bytesInStatus('VmHWM');
-  }
-
-  /** The part of `residentBytes` that the kernel cannot drop and read from a file again. */
-  anonymousBytes(): number {
-    return this.bytesInStatus('RssAnon');
   }
 
   private bytesInStatus(field: string): number {

@@ -458,7 +458,6 @@ const FILE_USERS = {
     'server/network/listener.ts',
     'server/network/open-ports.ts',
     'server/network/system-groups.ts',
-    'server/program/container-memory.ts',
     'server/program/health-socket.ts',
     'server/program/io-threads.ts',
     'server/program/launch-child.ts',

@@ -1,76 +1,72 @@
-/** Fits the standalone server into its container: sizes its reserves, and warns of a `maxmemory` that is too high. */
-import { readFileSync } from 'node:fs';
+/** Fits the standalone server into its container: sizes its reserves, advises a `maxmemory`, and follows a resize. */
 import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
-import { nodeCount } from '../config/parameters/memory-share.js';
+import { limitWatcher } from '../config/parameters/cgroup.js';
+import { nodeCount, percentageIn, shareOf } from '../config/parameters/memory-share.js';
 import type { Server } from '../server.js';
-import { SMALL_SHARE_BYTES } from './v8-flags.js';
 
 const MIB = 1024 * 1024;
-/** The supervisor of `--shards`. */
-const SUPERVISOR_BYTES = 16 * MIB;
-/** What compiled code, V8's heap and buffers add to a thread after startup, with the flags for a small share and without. */
-const SMALL_GROWTH_BYTES = 10 * MIB;
-const GROWTH_BYTES = 32 * MIB;
-/** The arena's pages take this multiple of `maxmemory`, with their gaps and the empty ones. */
-const PAGES_FACTOR = 1.08;
-/** An advised value leaves this much more, for values of many sizes: each size has a page that is partly used. */
-const ADVICE_MARGIN_BYTES = 12 * MIB;
-/** Without `maxmemory`, the data is assumed to take this share of what fits. */
-const USUAL_FILL = 0.8;
-/** Each reserve may take this share of the room that `maxmemory` leaves, and at least that share of the limit. */
-const RESERVE_OF_ROOM = 1 / 4;
-const RESERVE_OF_LIMIT = 1 / 128;
+/** Once in a container: a health check, and Node's code in use, which the kernel would otherwise read again and again. */
+const SHARED_BYTES = 56 * MIB;
+/** A server under load on the newest Node, with the log's thread; and an I/O thread, or the supervisor of `--shards`. */
+const SERVER_BYTES = 62 * MIB;
+const HELPER_BYTES = 20 * MIB;
+/** The arena's pages take this multiple of `maxmemory`. */
+const PAGES_FACTOR = 1.1;
+const CHECK_PERIOD_MS = 2000;
 
-/** The memory of this process that the kernel cannot drop and read from a file again. */
-function anonymousBytes(): number {
-  try {
-    return (
-      Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0) *
-      1024
+/** Call it before data is loaded. */
+export function fitContainer(server: Server): void {
+  const { context, maxmemory, memoryUsage } = server;
+  const readLimit = limitWatcher();
+  const followLimit = (): void => {
+    const limit = readLimit() ?? memoryUsage.containerLimitBytes;
+    if (limit === memoryUsage.containerLimitBytes) return;
+    memoryUsage.containerLimitBytes = limit;
+    context.log.notice(
+      `The container's memory limit is now ${limit ? formatBytesHuman(limit) : 'none'}`,
     );
-  } catch {
-    return 0;
-  }
-}
-
-export function isMemoryShort({ memoryUsage }: Server): boolean {
-  return (memoryUsage.containerLimitBytes || Infinity) / nodeCount() < SMALL_SHARE_BYTES;
-}
-
-/** Call it when the modules and threads have started, and before data is loaded. */
-export function fitContainer({ context, maxmemory, memoryUsage }: Server): void {
-  const { arena, config, log } = context;
-  const startupBytes = anonymousBytes();
-  const nodes = nodeCount();
-  const adjust = (): void => {
-    const limit = memoryUsage.containerLimitBytes;
-    arena.pool.reserveBytes = Infinity;
-    if (limit === 0) return;
-    const { ioThreads, maxmemory: wanted } = config.values;
-    const share = (limit - (config.isShardNode ? SUPERVISOR_BYTES : 0)) / nodes;
-    const growth = limit / nodes < SMALL_SHARE_BYTES ? SMALL_GROWTH_BYTES : GROWTH_BYTES;
-    const nodeBytes = startupBytes + growth + (ioThreads - 1) * SMALL_GROWTH_BYTES;
-    const most = (share - nodeBytes) / PAGES_FACTOR;
-    const room = most - (wanted || most * USUAL_FILL);
-    arena.pool.reserveBytes = Math.max(room * RESERVE_OF_ROOM, share * RESERVE_OF_LIMIT);
-    const ofLimit = `the container's memory limit of ${formatBytesHuman(limit)}`;
-    const advice = adviceFor(most, nodes);
-    if (wanted === 0) log.notice(`No maxmemory keeps the data within ${ofLimit}. ${advice}`);
-    else if (wanted > most) {
-      const each = nodes > 1 ? ` for each of ${nodes} nodes` : '';
-      log.warning(
-        `WARNING: maxmemory (${formatBytesHuman(wanted)}${each}) leaves too little room in ${ofLimit}: ` +
-          `Node itself needs about ${Math.round(nodeBytes / MIB)}M${each}, so the kernel may kill the server. ${advice}`,
-      );
-    }
+    const percentage = percentageIn(context.config);
+    const before = context.config.values.maxmemory;
+    if (percentage !== undefined) context.config.set([['maxmemory', percentage]]);
+    if (context.config.values.maxmemory === before) adjust(server);
   };
-  maxmemory.onChange = adjust;
-  adjust();
+  context.cron.every('the memory limit', followLimit, CHECK_PERIOD_MS);
+  maxmemory.onChange = () => adjust(server);
+  adjust(server);
 }
 
-function adviceFor(mostBytes: number, nodes: number): string {
-  const megabytes = Math.floor(Math.max(mostBytes - ADVICE_MARGIN_BYTES, mostBytes / 2) / MIB);
-  if (megabytes < 2)
+function adjust({ context, memoryUsage, snapshotWait }: Server): void {
+  const { arena, config, log } = context;
+  const { ioThreads, maxmemory: wanted } = config.values;
+  const [limit, nodes] = [memoryUsage.containerLimitBytes, nodeCount()];
+  const share = shareOf(limit);
+  const each = nodes > 1 ? ` for each of ${nodes} nodes` : '';
+  const maxmemory = `${formatBytesHuman(wanted)}${each}`;
+  const source = share * nodes === limit ? "container's memory limit" : "machine's memory";
+  const all = `the ${source} of ${formatBytesHuman(share * nodes)}`;
+  const percentage = percentageIn(config);
+  const hint = limit === 0 ? ' No container limit is visible.' : '';
+  if (percentage) log.notice(`maxmemory ${percentage} of ${all} is ${maxmemory}.${hint}`);
+  const shared = (SHARED_BYTES + (config.isShardNode ? HELPER_BYTES : 0)) / nodes;
+  const rest = share - shared - SERVER_BYTES - (ioThreads - 1) * HELPER_BYTES;
+  // A quarter is for unused pages, buffers and a snapshot's queue, up to the size at which they stop growing anyway.
+  const most = Math.floor((rest - Math.min(rest / 4, 128 * MIB)) / PAGES_FACTOR / MIB) * MIB;
+  const reserve = Math.max(share / 64, (rest - (wanted || most) * PAGES_FACTOR) / 3);
+  [arena.pool.reserveBytes, snapshotWait.fittingBytes] = limit
+    ? [reserve, most]
+    : [Infinity, Infinity];
+  if (limit === 0) return;
+  const advice = adviceFor(most / MIB, nodes);
+  if (wanted === 0) log.notice(`No maxmemory keeps the data within ${all}. ${advice}`);
+  else if (wanted > most)
+    log.warning(
+      `WARNING: maxmemory (${maxmemory}) leaves too little room in ${all}: ` +
+        `the kernel may stall or kill the server. ${advice}`,
+    );
+}
+
+function adviceFor(megabytes: number, nodes: number): string {
+  if (megabytes < 4)
     return `No value fits: raise the limit${nodes > 1 ? ', or start fewer nodes' : ''}.`;
   const advice = `Set maxmemory to ${megabytes * nodes}mb or less`;
   return nodes > 1

@@ -44,7 +44,7 @@ import { banner } from './banner.js';
 import { check } from './check/check.js';
 import { loadCluster, startCluster } from './cluster.js';
 import { useContainerDefaults } from './container.js';
-import { fitContainer, isMemoryShort } from './container-memory.js';
+import { fitContainer } from './container-memory.js';
 import { Crashes } from './crashes.js';
 import { daemonize, LOAD_WAIT_MS, runsInBackground } from './daemonize.js';
 import { answerHealthChecks } from './health.js';
@@ -64,6 +64,7 @@ import { handleSignals } from './signals.js';
 import { checkedFormat, isInit } from './switches.js';
 import { isSupervised, Systemd } from './systemd.js';
 import { announceToExec, explainTakenPort } from './under-exec.js';
+import { isMemoryShort } from './v8-flags.js';
 import { warmUpSoon } from './warm-up-soon.js';
 
 /** The file with this process's score for Linux's out-of-memory killer. */
@@ -229,7 +230,7 @@ function afterStartup(server: Server, systemd: Systemd): void {
   const warn = (text: string) => log.warning(text);
   void reportReady(server, systemd);
   // The warm-up takes a few megabytes.
-  if (server.sentinel === null && !isMemoryShort(server)) warmUpSoon(() => [server], warn);
+  if (server.sentinel === null && !isMemoryShort()) warmUpSoon(() => [server], warn);
   if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
 }
 

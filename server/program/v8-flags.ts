@@ -4,11 +4,11 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { containerLimit } from '../config/parameters/cgroup.js';
-import { nodeCount } from '../config/parameters/memory-share.js';
+import { shareOf } from '../config/parameters/memory-share.js';
 
 const MIB = 1024 * 1024;
 /** A server with less of its container's memory than this gives up some speed to save about 10 MB. */
-export const SMALL_SHARE_BYTES = 512 * MIB;
+const SMALL_SHARE_BYTES = 512 * MIB;
 /** From this share on, the largest young generation that V8 chooses does no harm. */
 const LARGE_SHARE_BYTES = 2048 * MIB;
 
@@ -23,8 +23,16 @@ const SMALL = ['--max-inlined-bytecode-size-cumulative=200', '--no-maglev', '--o
 /** The sizes of the generations are fixed when Node starts, but how fast they grow is not. */
 const SLOW_GROWTH = ['--semi-space-growth-factor=1', '--heap-growing-percent=30'];
 
+/** Infinite outside a container, where the machine's memory is not the server's to plan with. */
+function containerShare(): number {
+  const limit = containerLimit();
+  return limit === 0 ? Infinity : shareOf(limit);
+}
+
+export const isMemoryShort = (): boolean => containerShare() < SMALL_SHARE_BYTES;
+
 export function setServingFlags(): void {
-  const share = (containerLimit() || Infinity) / nodeCount();
+  const share = containerShare();
   // Node sizes the generations by the limit of its own group, which may be missing or serve several nodes.
   const seenByNode = () => process.constrainedMemory?.() || Infinity;
   const growsTooFar =

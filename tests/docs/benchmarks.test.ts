@@ -34,12 +34,13 @@ function suiteTimes(setup: string, files: number): string {
   return `${Math.min(...factors).toFixed(1)} to ${Math.max(...factors).toFixed(1)} times`;
 }
 
-t.test('docs/benchmarks.md has the published figures', async (t) => {
+t.test('the manual has the published figures', async (t) => {
   for (const [part, [heading, ...rows]] of Object.entries(tables)) {
     const bold = (title: string) => `**${mean(part, title).toFixed(2)}**`;
     if (WORKLOADS.includes(part))
       rows.push(['**geometric mean**', '', '', bold('ratio'), '', bold('first round')]);
-    checkSection(t, GENERATOR, 'benchmarks.md', table(heading, rows, 1), part);
+    const page = part === 'container' ? 'memory.md' : 'benchmarks.md';
+    checkSection(t, GENERATOR, page, table(heading, rows, 1), part);
   }
 });
 

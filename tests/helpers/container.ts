@@ -1,6 +1,6 @@
 /** Simulates a container's memory limit with plain files in a private mount namespace. The kernel does not enforce it. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const UNSHARE = ['unshare', '--map-root-user', '--mount'] as const;
@@ -17,7 +17,9 @@ export function writeLimit(directory: string, bytes: number, groups: 'own' | 'to
       join('memory', path, 'memory.soft_limit_in_bytes'),
     ]) {
       mkdirSync(join(directory, file, '..'), { recursive: true });
-      writeFileSync(join(directory, file), `${bytes}\n`);
+      // A server that looks meanwhile must not find an empty file.
+      writeFileSync(join(directory, 'next'), `${bytes || 'max'}\n`);
+      renameSync(join(directory, 'next'), join(directory, file));
     }
   }
 }

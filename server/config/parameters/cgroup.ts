@@ -1,9 +1,11 @@
 /**
- * Reads the memory limit of this process's container: the lowest hard limit of its control group and the groups above.
+ * Reads the memory limit of this process's container: the lowest limit of its control group and the groups above at which the
+ * kernel kills or throttles it. Without swap, a group above `memory.high` only crawls.
  *
- * `process.constrainedMemory` ignores the groups above, and takes soft limits for hard ones.
+ * `process.constrainedMemory` ignores the groups above, and takes the soft limit of version 1 for such a limit.
  */
 import { readFileSync } from 'node:fs';
+import { codeOf } from '../../../protocol/thrown.js';
 
 /** Version 1 writes about 2^63 for no limit. */
 const NO_LIMIT_FROM = 2 ** 62;
@@ -17,18 +19,36 @@ interface Mount {
 /** Returns an empty text for a file that cannot be read. */
 type ReadText = (path: string) => string;
 
-function readIfPossible(path: string): string {
+const MOUNTS = '/proc/self/mountinfo';
+
+function readIfPossible(path: string, onError = (_: unknown) => {}): string {
   try {
     return readFileSync(path, 'utf8');
-  } catch {
+  } catch (error) {
+    onError(error);
     return ''; // Not Linux, or no such group or controller.
   }
+}
+
+/** Returns a function that reads the limit again, but not the mounts. Its result is null if it is short of descriptors. @internal */
+export function limitWatcher(): () => number | null {
+  const mounts = readIfPossible(MOUNTS);
+  return () => {
+    let isKnown = true;
+    const onError = (error: unknown) => {
+      isKnown &&= !/^E(MFILE|NFILE|NOMEM)$/.test(codeOf(error));
+    };
+    const limit = containerLimit((path) =>
+      path === MOUNTS ? mounts : readIfPossible(path, onError),
+    );
+    return isKnown ? limit : null;
+  };
 }
 
 /** In bytes; 0 if there is no limit. @internal */
 export function containerLimit(read: ReadText = readIfPossible): number {
   const groups = read('/proc/self/cgroup');
-  const mounts = read('/proc/self/mountinfo').split('\n');
+  const mounts = read(MOUNTS).split('\n');
   const newPath = /^0::(.*)$/m.exec(groups)?.[1] ?? '/';
   const oldPath = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1] ?? '/';
   const ofNew = directoriesOf(newPath, mountsOf(mounts, / - cgroup2 /, '/sys/fs/cgroup'));
@@ -37,7 +57,9 @@ export function containerLimit(read: ReadText = readIfPossible): number {
     mountsOf(mounts, / - cgroup \S+ \S*\bmemory\b/, '/sys/fs/cgroup/memory'),
   );
   const texts = [
-    ...ofNew.map((directory) => read(`${directory}/memory.max`)),
+    ...ofNew.flatMap((directory) =>
+      ['max', 'high'].map((one) => read(`${directory}/memory.${one}`)),
+    ),
     ...ofOld.map((directory) => read(`${directory}/memory.limit_in_bytes`)),
     // Version 1 also tells the limits of groups that the container cannot see.
     /^hierarchical_memory_limit (\d+)$/m.exec(read(`${ofOld[0]}/memory.stat`))?.[1],

@@ -9,6 +9,18 @@ export function nodeCount(): number {
   return Math.max(1, Number(process.env.VALKEY_TS_NODES) || 1);
 }
 
+/** The memory of each of those servers. @param limit - That of the container; 0 if there is none. @internal */
+export function shareOf(limit: number): number {
+  return Math.min(limit || Infinity, os.totalmem()) / nodeCount();
+}
+
+/** Such as `75%`; undefined for a size. @internal */
+export function percentageIn(config: {
+  lines(name: 'maxmemory'): { text: string }[];
+}): string | undefined {
+  return config.lines('maxmemory').find(({ text }) => text.endsWith('%'))?.text;
+}
+
 /** CONFIG GET shows bytes, because clients parse them. Only CONFIG REWRITE writes the percentage. */
 interface ShareSetting extends Setting<number> {
   readonly percentage?: string;
@@ -24,8 +36,7 @@ export function memoryOrShare(): Parameter<number> {
       if (words.length !== 1 || !/.%$/s.test(word)) return size.read(words);
       if (!/^([1-9]\d?|100)%$/.test(word))
         throw new InvalidSetting('a percentage must be a whole number from 1 to 100');
-      const allBytes = Math.min(containerLimit() || Infinity, os.totalmem());
-      const value = Math.floor((allBytes * Number.parseInt(word, 10)) / 100 / nodeCount());
+      const value = Math.floor((shareOf(containerLimit()) * Number.parseInt(word, 10)) / 100);
       return { value, text: String(value), percentage: word };
     },
     lines: (setting: ShareSetting) =>

@@ -1,4 +1,5 @@
 /** Which nodes there are, and which settings each has for itself. */
+
 import { isIP } from 'node:net';
 import { devNull, networkInterfaces } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
@@ -9,6 +10,7 @@ import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { busPort, ownPorts } from '../../cluster/own-settings.js';
 import type { Config } from '../../config/config.js';
 import { filePath } from '../../config/file-path.js';
+import { percentageIn } from '../../config/parameters/memory-share.js';
 import type { ConfigValues, ParameterName } from '../../config/parameters/table.js';
 import type { Resolver } from '../../context/resolver.js';
 import { resolveBindAddresses } from '../../network/bind-addresses.js';
@@ -148,7 +150,7 @@ function ownSettings(config: Config, { replicas, shards }: ShardOptions, index: 
     settings.set('repl-diskless-sync-max-replicas', replicas);
   }
   if (values.maxmemory > 0) {
-    settings.set('maxmemory', Math.ceil(values.maxmemory / count));
+    settings.set('maxmemory', percentageIn(config) ?? Math.ceil(values.maxmemory / count));
   }
   return settings;
 }

@@ -13,11 +13,11 @@ const HOSTS: Record<string, readonly [number, string, string, Record<string, str
   'not Linux': [0, '', '', {}],
   'v2 in a namespace': [100, '0::/\n', newMount(), { 'memory.max': '100\n' }],
   'v2 without /proc': [100, '', '', { 'memory.max': '100\n' }],
-  'v2 with only a soft limit': [
-    0,
+  'v2, where the kernel throttles before it kills': [
+    9,
     '0::/\n',
     newMount(),
-    { 'memory.max': 'max\n', 'memory.high': '9\n' },
+    { 'memory.max': '100\n', 'memory.high': '9\n' },
   ],
   'v2, the lowest of the groups above': [
     200,
@@ -73,7 +73,7 @@ const HOSTS: Record<string, readonly [number, string, string, Record<string, str
   ],
 };
 
-t.test('the limit is the lowest hard limit of the own group and those above it', async (t) => {
+t.test('the limit is the lowest enforced limit of the own group and those above it', async (t) => {
   for (const [name, [limit, cgroup, mountinfo, others]] of Object.entries(HOSTS)) {
     const files = { ...others, '/proc/self/cgroup': cgroup, '/proc/self/mountinfo': mountinfo };
     const read = (path: string) => files[path.replace('/sys/fs/cgroup/', '')] ?? '';

@@ -1,6 +1,6 @@
 /** The standalone server under a simulated memory limit. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -9,6 +9,7 @@ import { needsContainer, withGroupsIn, writeLimit } from '../../helpers/containe
 import { FULL_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort, freePorts } from '../../helpers/ports.js';
 import { programCommand, startCommand, temporaryFolder } from '../../helpers/program.js';
+import { until, untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 const MIB = 2 ** 20;
@@ -16,12 +17,25 @@ const IN_CONTAINER = needsContainer();
 const WARNINGS = / # WARNING: maxmemory .*/g;
 
 /** The limit is that of the topmost group, so that Node itself may not know it. */
-async function start(t: Test, limitMib: number, args: readonly string[], givenPort?: number) {
+async function start(
+  t: Test,
+  limitMib: number,
+  args: readonly string[],
+  givenPort?: number,
+  node = [],
+) {
   const groups = temporaryFolder(t);
   const resize = (mib: number) => writeLimit(groups, mib * MIB, 'top');
   resize(limitMib);
   const port = givenPort ?? (await freePort());
-  const command = [...programCommand(), ...args, '--port', `${port}`, '--save', ''];
+  const command = [
+    ...programCommand(process.execPath, node),
+    ...args,
+    '--port',
+    `${port}`,
+    '--save',
+    '',
+  ];
   const program = startCommand(t, [...withGroupsIn(groups), ...command]);
   await program.says(args.includes('--shards') ? 'Ready: a cluster' : 'Ready to accept');
   const wire = closing(t, await connect(port));
@@ -29,7 +43,7 @@ async function start(t: Test, limitMib: number, args: readonly string[], givenPo
   const info = async (field: string) =>
     Number(new RegExp(`\n${field}:(\\d+)`).exec(await send('INFO'))[1]);
   const warnings = () => program.stdout().match(WARNINGS) ?? [];
-  return { info, program, resize, send, warnings, wire };
+  return { info, port, program, resize, send, warnings, wire };
 }
 
 t.test(
@@ -39,28 +53,31 @@ t.test(
     const file = join(temporaryFolder(t), 'valkey.conf');
     writeFileSync(file, 'maxmemory 50%\n');
     const httpPort = await freePort();
-    const { info, resize, send, warnings } = await start(t, 400, [
+    const { info, program, resize, send, warnings } = await start(t, 600, [
       file,
       '--http-port',
       `${httpPort}`,
     ]);
-    t.equal(await info('container_memory_limit'), 400 * MIB);
+    t.equal(await info('container_memory_limit'), 600 * MIB);
     t.equal(await info('total_system_memory'), totalmem());
-    t.equal(await info('maxmemory'), 200 * MIB);
+    t.equal(await info('maxmemory'), 300 * MIB);
     const metrics = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
-    t.match(metrics, `\nvalkey_ts_container_memory_limit_bytes ${400 * MIB}\n`);
+    t.match(metrics, `\nvalkey_ts_container_memory_limit_bytes ${600 * MIB}\n`);
     resize(800);
-    await send('CONFIG SET maxmemory 75%');
+    await send('CONFIG SET maxmemory 55%');
     await send('CONFIG REWRITE');
     t.strictSame(
       [await info('container_memory_limit'), await info('maxmemory')],
-      [800 * MIB, 600 * MIB],
+      [800 * MIB, 440 * MIB],
     );
-    t.match(readFileSync(file, 'latin1'), /^maxmemory 75%$/m);
+    t.match(readFileSync(file, 'latin1'), /^maxmemory 55%$/m);
     resize((2 * totalmem()) / MIB);
     await send('CONFIG SET maxmemory 50%');
     t.equal(await info('maxmemory'), totalmem() / 2, 'the machine has less than the limit');
     t.strictSame(warnings(), []);
+    await send('CONFIG SET maxmemory 0');
+    await program.says("No maxmemory keeps the data within the machine's memory");
+    t.ok(Number(/(\d+)mb or less/.exec(program.stdout())[1]) * MIB < totalmem());
   },
 );
 
@@ -86,14 +103,106 @@ t.test(
 
 t.test('with --shards, the limit must hold all processes', IN_CONTAINER, async (t) => {
   const args = ['--shards', '2', '--maxmemory', '75%', '--bind', '127.0.0.1'];
-  const { info, send, warnings } = await start(t, 256, args, await freePorts(2));
+  const { info, resize, send, warnings } = await start(t, 256, args, await freePorts(2));
   t.equal(await info('maxmemory'), 96 * MIB);
   t.match(warnings()[0], /96.00M for each of 2 nodes/);
+  resize(512);
+  await until(async () => (await info('maxmemory')) === 192 * MIB);
   const [, all, each] = /(\d+)mb or less at startup, or to (\d+)mb/.exec(warnings()[0]);
   t.equal(Number(all), 2 * Number(each));
   await send('CONFIG SET maxmemory 50%');
-  t.equal(await info('maxmemory'), 64 * MIB);
+  t.equal(await info('maxmemory'), 128 * MIB);
 });
+
+t.test(
+  'a resize is noticed: a percentage follows, and a size gets a warning',
+  IN_CONTAINER,
+  async (t) => {
+    const { info, program, resize, send, warnings } = await start(t, 1024, ['--maxmemory', '25%']);
+    t.match(
+      program.stdout(),
+      "maxmemory 25% of the container's memory limit of 1.00G is 256.00M.\n",
+    );
+    resize(512);
+    await program.says("maxmemory 25% of the container's memory limit of 512.00M is 128.00M.\n");
+    t.equal(await info('maxmemory'), 128 * MIB);
+    await send('CONFIG SET maxmemory 128mb');
+    t.strictSame(warnings(), []);
+    resize(256);
+    await program.says(
+      "(128.00M) leaves too little room in the container's memory limit of 256.00M",
+    );
+    t.strictSame(
+      [await info('container_memory_limit'), await info('maxmemory')],
+      [256 * MIB, 128 * MIB],
+    );
+    resize(0);
+    await send('CONFIG SET maxmemory 10%');
+    await program.says('No container limit is visible.');
+  },
+);
+
+t.test('a limit that cannot be read for a while has not changed', IN_CONTAINER, async (t) => {
+  const preload = join(temporaryFolder(t), 'no-descriptors.cjs');
+  writeFileSync(
+    preload,
+    `const fs = require('fs'), { readFileSync } = fs;
+    fs.readFileSync = (path, ...rest) => {
+      if (!fs.existsSync('short') || !String(path).endsWith('memory.max')) return readFileSync(path, ...rest);
+      fs.writeFileSync('failed', '');
+      throw Object.assign(new Error(), { code: 'EMFILE' });
+    };`,
+  );
+  const { info, program, resize } = await start(t, 400, ['--maxmemory', '25%'], undefined, [
+    '-r',
+    preload,
+  ]);
+  writeFileSync(join(program.directory, 'short'), '');
+  resize(0);
+  await until(() => existsSync(join(program.directory, 'failed')));
+  t.equal(await info('maxmemory'), 100 * MIB);
+});
+
+/** While the file `stalled` exists, each sync of a snapshot waits. */
+const STALLING_DISK = `const fs = require('fs'), { fdatasync } = fs;
+  fs.fdatasync = (...args) => fs.existsSync('stalled') ? setTimeout(fs.fdatasync, 5, ...args) : fdatasync(...args);`;
+
+for (const threads of ['1', '2']) {
+  t.test(
+    `a stalled disk holds an endless pipeline, with ${threads} threads`,
+    IN_CONTAINER,
+    async (t) => {
+      const preload = join(temporaryFolder(t), 'disk.cjs');
+      writeFileSync(preload, STALLING_DISK);
+      const args = [
+        '--maxmemory',
+        '40mb',
+        '--maxmemory-policy',
+        'allkeys-lru',
+        '--io-threads',
+        threads,
+      ];
+      const { info, port, program, send } = await start(t, 128, args, undefined, ['-r', preload]);
+      const [writer, value] = [closing(t, await connect(port)), randomBytes(20_000)];
+      const write = (prefix) =>
+        writer.pipeline(Array.from({ length: 2500 }, (_, i) => ['SET', `${prefix}${i}`, value]));
+      await write('old');
+      const stalled = join(program.directory, 'stalled');
+      writeFileSync(stalled, '');
+      await send('BGSAVE');
+      const written = write('new');
+      await untilReply(() => send('CLIENT LIST'), /flags=b/);
+      for (let i = 0; i < 1000; i++) await send('PING');
+      t.ok((await info('current_cow_size')) < 16 * MIB);
+      t.ok((await info('mem_clients_normal')) < 8 * MIB);
+      if (threads === '1') await program.says('Cannot save the DB: writers have waited 5 seconds');
+      else rmSync(stalled);
+      t.strictSame(new Set((await written).map(String)), new Set(['+OK\r\n']));
+      await until(async () => (await info('rdb_bgsave_in_progress')) === 0);
+      t.match(await send('INFO'), `rdb_last_bgsave_status:${threads === '1' ? 'err' : 'ok'}`);
+    },
+  );
+}
 
 const MEASURES = { skip: IN_CONTAINER.skip || FULL_RUN_ONLY.skip };
 
