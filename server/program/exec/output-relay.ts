@@ -68,7 +68,7 @@ function openFile(descriptor: number, start: number): OutputStream {
   return {
     async flush(text) {
       if (text === '') return;
-      const offset = /\d+/.exec(fs.readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1'));
+      const offset = /\d+/.exec(fs.readFileSync('/proc/self/fdinfo/2', 'latin1'));
       if (Number(offset) < sizeNow()) fs.appendFileSync(path, text);
       else await writeError(text);
     },
