@@ -33,7 +33,8 @@ function startInput(t: Test, settings = {}) {
     },
   };
   const resumed: Client[] = [];
-  const roundRobin = new RoundRobin(context, { replies, executor }, (client) => {
+  const snapshotWait = { stopsReading: () => false };
+  const roundRobin = new RoundRobin(context, { replies, executor, snapshotWait }, (client) => {
     resumed.push(client);
     input.runPending(client);
   });
