@@ -26,7 +26,7 @@ const MAX_READING_MS = 0.5;
  * the middle of a command.
  */
 export interface Clock {
-  /** Milliseconds since 1970, as of the last `refresh`. */
+  /** Milliseconds since 1970, as of the last `refresh`. It can step in either direction, so it measures no interval. */
   now(): number;
   /** Updates `now()`. Called before each batch of requests. Returns `elapsedMs()`. */
   refresh(): number;
@@ -51,6 +51,8 @@ export interface Clock {
   isShared?: boolean;
   /** The minimum period of recurring timers while a test advances the time. */
   readonly minPeriodMs?: number;
+  /** See `steadyNow`. @internal */
+  readonly steadyMs?: number;
   /** How far CLOCK ADVANCE has moved the date. `elapsedMs` does not include it. @internal */
   readonly skippedMs?: number;
   /** The same, including what CLOCK RESET has undone. @internal */
@@ -91,9 +93,9 @@ export function elapsedWithSkips(clock: Clock): number {
   return clock.elapsedMs() + (clock.everSkippedMs ?? 0);
 }
 
-/** `now` without the skipped time: for the timeouts between servers. @internal */
-export function dateWithoutSkips(clock: Clock): number {
-  return clock.now() - (clock.skippedMs ?? 0);
+/** `elapsedWithSkips` in whole ms, and as cheap to read as `now`: for idle times, ages and periods. @internal */
+export function steadyNow(clock: Clock): number {
+  return clock.steadyMs ?? Math.floor(clock.elapsedMs());
 }
 
 /** Whether `now` is the real `Date.now` and not a fake of a test runner. */
@@ -114,6 +116,8 @@ export class SystemClock implements Clock {
   skippedMs = 0;
   /** @internal */
   everSkippedMs = 0;
+  /** @internal */
+  steadyMs = 0;
   /** Difference between the date and `elapsedMs`. */
   private offsetMs = timeOrigin;
   private nowMs = 0;
@@ -139,6 +143,7 @@ export class SystemClock implements Clock {
     const elapsedMs = elapsedNow();
     if (elapsedMs >= this.checkAtMs) this.followDate(elapsedMs);
     this.nowMs = Math.floor(this.offsetMs + elapsedMs);
+    this.steadyMs = Math.floor(timeOrigin + this.everSkippedMs + elapsedMs);
     return elapsedMs;
   }
 
@@ -254,6 +259,11 @@ export class ManualClock implements Clock {
   now(): number {
     // Recurring timers may be due at a fraction of a millisecond.
     return Math.floor(this.passedMs + this.offsetMs);
+  }
+
+  /** @internal */
+  get steadyMs(): number {
+    return Math.floor(this.passedMs + this.startMs);
   }
 
   refresh(): number {

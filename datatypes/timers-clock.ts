@@ -42,6 +42,8 @@ interface Timeout {
 
 export class TimersClock implements Clock {
   readonly expiresOnTime = true;
+  /** @internal */
+  steadyMs = 0;
   private globals: TimerGlobals;
   private readonly system = new SystemClock({ keepsAlive: false });
   /** Each with a real timer that keeps the process alive. */
@@ -77,13 +79,10 @@ export class TimersClock implements Clock {
 
   refresh(): number {
     const fakeMs = this.followDate();
-    if (fakeMs !== null) {
-      this.nowMs = fakeMs;
-      return this.pass(fakeMs);
-    }
-    const systemMs = this.system.refresh();
-    this.nowMs = this.system.now();
-    return this.pass(systemMs);
+    const elapsedMs = this.pass(fakeMs ?? this.system.refresh());
+    this.nowMs = fakeMs ?? this.system.now();
+    this.steadyMs = Math.floor(elapsedMs);
+    return elapsedMs;
   }
 
   nowMicros(): number {

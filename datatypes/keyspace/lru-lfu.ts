@@ -7,7 +7,7 @@
  * words are misread until the key is used again, as in Valkey.
  * Source: Morris, "Counting Large Numbers of Events in Small Registers" (1978).
  */
-import type { Clock } from '../clock.js';
+import { type Clock, steadyNow } from '../clock.js';
 import type { Random } from '../random.js';
 
 const WORD = 0xff_ffff;
@@ -74,10 +74,10 @@ export class AccessClock {
   }
 
   private seconds(): number {
-    return Math.floor(this.clock.now() / 1000) & WORD;
+    return Math.floor(steadyNow(this.clock) / 1000) & WORD;
   }
 
   private minutes(): number {
-    return Math.floor(this.clock.now() / 60_000) & MINUTES;
+    return Math.floor(steadyNow(this.clock) / 60_000) & MINUTES;
   }
 }

@@ -1,6 +1,7 @@
 /** The cursors of WITHCURSOR. Each is a suspended aggregation, with the rows that it has produced but not yet sent. */
 
 import Denque from 'denque';
+import { steadyNow } from '../../datatypes/clock.js';
 import type { Keyspace, Steps } from '../module.js';
 import type { AggregateRow } from './aggregate/stages.js';
 import type { RowValue } from './aggregate/values.js';
@@ -184,7 +185,7 @@ export class Cursors {
       if (this.bytes + cursor.bytes > (settings.maxmemory || Infinity)) throw TOO_LARGE;
       heap.retain(cursor.bytes);
     }
-    cursor.expiresAtMs = clock.now() + cursor.maxIdleMs;
+    cursor.expiresAtMs = steadyNow(clock) + cursor.maxIdleMs;
     this.byId.set(cursor.id, cursor);
     this.countBytes(cursor.bytes);
   }
@@ -207,7 +208,7 @@ export class Cursors {
   /** Frees those that were idle for too long, or whose index is gone. */
   sweep(): void {
     for (const cursor of this.byId.values()) {
-      if (cursor.index.isClosed || cursor.expiresAtMs < this.keyspace.clock.now())
+      if (cursor.index.isClosed || cursor.expiresAtMs < steadyNow(this.keyspace.clock))
         this.close(cursor);
     }
   }

@@ -43,7 +43,7 @@ export function startFailoverIfDue(state: SentinelState, primary: Primary): void
     askPeers(state, primary, true);
   } else if (failover.loggedStartMs !== failover.startedAtMs) {
     failover.loggedStartMs = failover.startedAtMs;
-    const date = dateText(earliestMs);
+    const date = dateText(state.dateMs + earliestMs - state.nowMs);
     state.host.log('notice', `Next failover delay: I will not start a failover before ${date}`);
   }
 }

@@ -40,7 +40,7 @@ export interface Quorum {
 
 export class Sentinel {
   readonly state: SentinelState;
-  /** How often the clock was found to jump. */
+  /** How often it has entered TILT mode. */
   tilts = 0;
   private tickedAtMs = 0;
 
@@ -48,9 +48,10 @@ export class Sentinel {
     this.state = new SentinelState(host);
   }
 
-  /** Tells the time of what comes next. */
-  at(nowMs: number): this {
+  /** Tells the time of what comes next. @param nowMs - Never decreases. @param dateMs - For the log. */
+  at(nowMs: number, dateMs = nowMs): this {
     this.state.nowMs = nowMs;
+    this.state.dateMs = dateMs;
     return this;
   }
 
@@ -91,13 +92,13 @@ export class Sentinel {
     askPeers(state, instance, false);
   }
 
-  /** After a stall or a change of the date, every instance would look silent. In TILT mode a Sentinel only monitors. */
+  /** After a stall, every instance would look silent. In TILT mode a Sentinel only monitors. */
   private checkTilt(): void {
     const { state } = this;
     const { nowMs, periods } = state;
     const passedMs = nowMs - this.tickedAtMs;
     this.tickedAtMs = nowMs;
-    if (passedMs < 0 || passedMs > periods['tilt-trigger']) {
+    if (passedMs > periods['tilt-trigger']) {
       state.tiltSinceMs = nowMs;
       this.tilts++;
       state.announce('+tilt', null, '#tilt mode entered');

@@ -65,8 +65,9 @@ export class SentinelState {
   readonly waitingHellos = new Set<string>();
   /** 40 hexadecimal digits, the same for ever; empty until they are chosen. */
   id = '';
-  /** The time of the event that is being handled, in ms since 1970. */
+  /** The time of the event that is being handled, and its date in ms since 1970. */
   nowMs = 0;
+  dateMs = 0;
   /** Since when it is in TILT mode; 0 if it is not. */
   tiltSinceMs = 0;
   private highestEpoch = 0;

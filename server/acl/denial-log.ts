@@ -1,5 +1,5 @@
 /** ACL LOG: the latest denials, the newest first. Equal ones of one minute share an entry. */
-import type { Clock } from '../../datatypes/clock.js';
+import { type Clock, steadyNow } from '../../datatypes/clock.js';
 import { equalBytes } from '../../protocol/bytes/compare.js';
 import type { Config } from '../config/config.js';
 import type { DenialReason } from '../metrics/stats.js';
@@ -23,6 +23,8 @@ export interface LoggedDenial extends DenialFacts {
   /** In ms since 1970. */
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
+  /** The same moment on the scale of `steadyNow`. */
+  readonly seenAtMs: number;
 }
 
 /** Denials that lie further apart get an entry each. */
@@ -44,14 +46,14 @@ export class DenialLog {
 
   add(facts: DenialFacts): void {
     const { acllogMaxLen } = this.config.values;
-    const updatedAtMs = this.clock.now();
+    const times = { updatedAtMs: this.clock.now(), seenAtMs: steadyNow(this.clock) };
     const known = this.entries
       .slice(0, MAX_COMPARED)
-      .find((entry) => updatedAtMs - entry.updatedAtMs <= MAX_GAP_MS && isSame(entry, facts));
+      .find((entry) => times.seenAtMs - entry.seenAtMs <= MAX_GAP_MS && isSame(entry, facts));
     const entry =
       known === undefined
-        ? { ...facts, id: this.nextId, count: 1, createdAtMs: updatedAtMs, updatedAtMs }
-        : { ...known, clientInfo: facts.clientInfo, count: known.count + 1, updatedAtMs };
+        ? { ...facts, id: this.nextId, count: 1, createdAtMs: times.updatedAtMs, ...times }
+        : { ...known, clientInfo: facts.clientInfo, count: known.count + 1, ...times };
     if (known === undefined && acllogMaxLen > 0) this.nextId++;
     const others = this.entries.filter((other) => other !== known);
     this.entries = [entry, ...others].slice(0, acllogMaxLen);

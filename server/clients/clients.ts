@@ -80,7 +80,7 @@ export class Clients {
   }
 
   /** Makes a client that is not among the connected ones. */
-  make(transport: Transport | null, nowMs = this.context.clock.now()): Client {
+  make(transport: Transport | null, nowMs = this.context.steadyMs): Client {
     const { arena, config, keyspace } = this.context;
     return new Client({
       id: this.nextId++,
@@ -96,7 +96,7 @@ export class Clients {
   /** Makes the client of a new connection. Once the server is closed, the client is closed too. */
   connect(transport: Transport): Client {
     if (this.serving === null) this.context.refreshClock();
-    const client = this.make(transport, this.context.dateMs);
+    const client = this.make(transport);
     if (this.isClosed) {
       client.closed = true;
       return client;
@@ -175,7 +175,7 @@ export class Clients {
   usageOf(client: Client): ClientUsage {
     const streamBytes = client.isReplica ? this.parts.replication.unsentBytesFor(client) : 0;
     return {
-      nowMs: this.context.clock.now(),
+      nowMs: this.context.steadyMs,
       argumentBytes: this.parts.executor.argumentBytesOf(client),
       output: withStream(this.waitingOutput(client), streamBytes),
       streamBytes,

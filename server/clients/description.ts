@@ -47,7 +47,6 @@ export function clientCapabilities(client: Client): string {
 
 /** Whole seconds from `atMs` to `nowMs`. As Valkey counts them: both are cut to seconds first. */
 export function secondsBetween(atMs: number, nowMs: number): number {
-  // The date may have been set back.
   return Math.max(0, Math.floor(nowMs / 1000) - Math.floor(atMs / 1000));
 }
 

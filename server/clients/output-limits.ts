@@ -29,7 +29,7 @@ export class OutputLimits {
       return;
     }
     const bytes = this.clients.waitingOutput(client).listedBytes;
-    if (exceedsOutputLimit(limit, bytes, client.output, this.context.dateMs))
+    if (exceedsOutputLimit(limit, bytes, client.output, this.context.steadyMs))
       this.close(client, isCron);
   }
 
@@ -56,16 +56,16 @@ export function exceedsOutputLimit(
   { hardBytes, softBytes, softSeconds }: OutputBufferLimit,
   bytes: number,
   waiting: { softLimitSinceMs: number },
-  dateMs: number,
+  nowMs: number,
 ): boolean {
   if (hardBytes > 0 && bytes >= hardBytes) return true;
   if (softBytes === 0 || bytes < softBytes) {
     waiting.softLimitSinceMs = 0;
     return false;
   }
-  waiting.softLimitSinceMs ||= dateMs;
+  waiting.softLimitSinceMs ||= nowMs;
   // Whole seconds of the clock, as Valkey counts them.
-  return Math.floor(dateMs / 1000) - Math.floor(waiting.softLimitSinceMs / 1000) > softSeconds;
+  return Math.floor(nowMs / 1000) - Math.floor(waiting.softLimitSinceMs / 1000) > softSeconds;
 }
 
 /** Null for no limit: for a primary, whose replies are its own replication stream, and for the server's own clients. */

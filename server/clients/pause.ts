@@ -20,7 +20,7 @@ export type PausePurpose = 'client' | 'shutdown' | 'failover' | 'migrate' | 'slo
 
 interface OnePause {
   readonly scope: PauseScope;
-  /** On the scale of `Clock.elapsedMs`: setting the date makes a pause neither longer nor shorter. */
+  /** On the scale of `nowMs`: setting the date makes a pause neither longer nor shorter. */
   readonly endsAtMs: number;
 }
 
@@ -53,14 +53,18 @@ export class ClientPause {
    * `Infinity` if nobody knows; null without a pause.
    */
   get longest(): { readonly purpose: PausePurpose; readonly remainingMs: number } | null {
-    const nowMs = this.context.clock.elapsedMs();
     let longest: { purpose: PausePurpose; remainingMs: number } | null = null;
     for (const [purpose, { endsAtMs, scope }] of this.pauses) {
-      const remainingMs = Math.max(0, Math.ceil(endsAtMs - nowMs));
+      const remainingMs = Math.max(0, Math.ceil(endsAtMs - this.nowMs(purpose)));
       if (scope !== this.scope || remainingMs <= (longest?.remainingMs ?? -1)) continue;
       longest = { purpose, remainingMs };
     }
     return longest;
+  }
+
+  /** A pause that protects a handover must last as long as the servers wait for each other. */
+  private nowMs(purpose: PausePurpose): number {
+    return this.context[purpose === 'client' ? 'clock' : 'peerClock'].elapsedMs();
   }
 
   has(purpose: PausePurpose): boolean {
@@ -70,7 +74,7 @@ export class ClientPause {
   /** Begins a pause, or extends that for the same purpose: the later end and the wider scope count. */
   begin(purpose: PausePurpose, scope: PauseScope, durationMs = Infinity): void {
     const before = this.pauses.get(purpose);
-    const endsAtMs = this.context.clock.elapsedMs() + durationMs;
+    const endsAtMs = this.nowMs(purpose) + durationMs;
     this.pauses.set(purpose, {
       scope: before?.scope === 'all' ? 'all' : scope,
       endsAtMs: Math.max(before?.endsAtMs ?? 0, endsAtMs),
@@ -136,8 +140,10 @@ export class ClientPause {
   }
 
   private startTimer(): void {
-    const endsAtMs = Math.min(...[...this.pauses.values()].map((pause) => pause.endsAtMs));
-    const delayMs = Math.max(0, Math.ceil(endsAtMs - this.context.clock.elapsedMs()));
+    const leftMs = [...this.pauses].map(
+      ([purpose, { endsAtMs }]) => endsAtMs - this.nowMs(purpose),
+    );
+    const delayMs = Math.max(0, Math.ceil(Math.min(...leftMs)));
     this.timer = this.context.clock.after(Math.min(delayMs, MAX_TIMER_MS), () =>
       this.context.attempt('at the end of a pause', () => this.dropEnded()),
     );
@@ -145,9 +151,8 @@ export class ClientPause {
 
   private dropEnded(): void {
     this.context.clock.refresh();
-    const nowMs = this.context.clock.elapsedMs();
     for (const [purpose, { endsAtMs }] of this.pauses) {
-      if (endsAtMs <= nowMs) this.pauses.delete(purpose);
+      if (endsAtMs <= this.nowMs(purpose)) this.pauses.delete(purpose);
     }
     this.update();
   }

@@ -80,7 +80,8 @@ export class ServerCluster {
 
   constructor(context: ServerContext, effects: ClusterEffects) {
     this.context = context;
-    this.time = new LogicTime(context.clock, TICK_MS);
+    this.time = new LogicTime(context, TICK_MS);
+    context.peerClock.maxJumpMs = () => context.config.values.clusterNodeTimeout;
     this.effects = effects;
     this.bus = new Bus(context, {
       accepted: () => this.now.accepted(),

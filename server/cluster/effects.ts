@@ -52,13 +52,13 @@ export function clusterEffects(parts: EffectsParts): ClusterEffects {
     primarySilentMs() {
       const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
       if (state === 'none') return 0;
-      const nowMs = context.clock.elapsedMs();
+      const nowMs = context.peerClock.elapsedMs();
       if (state === 'connected') return nowMs - heardAtMs;
       return downSinceMs < 0 ? Number.POSITIVE_INFINITY : nowMs - downSinceMs;
     },
     endStalledSync() {
       const { handshake } = primaryLink;
-      const nowMs = context.clock.elapsedMs();
+      const nowMs = context.peerClock.elapsedMs();
       const isStalled = nowMs - handshake.heardAtMs > context.config.values.clusterNodeTimeout;
       if (!fullSync.isReceiving || !isStalled) return;
       context.log.warning('PRIMARY <-> REPLICA sync: Given up, as the primary is out of reach');

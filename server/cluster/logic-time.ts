@@ -1,12 +1,12 @@
 /** The time by which the cluster's logic measures durations. */
-import type { Clock } from '../../datatypes/clock.js';
+import type { ServerContext } from '../context/context.js';
 
 /**
- * Follows the clock. When a test moves that by a day, ticks are rare, and only a tick's time passes between two of
+ * Follows the `PeerClock`. When a test moves the time by a day, ticks are rare, and only a tick's time passes between two of
  * them. Otherwise each node would take itself or the others for stalled.
  */
 export class LogicTime {
-  private readonly clock: Clock;
+  private readonly context: ServerContext;
   private readonly tickMs: number;
   /** The logic takes 0 for never. */
   private passedMs = 1;
@@ -14,14 +14,14 @@ export class LogicTime {
   private seenMs = 0;
   private seenPeriodMs = 0;
 
-  constructor(clock: Clock, tickMs: number) {
-    this.clock = clock;
+  constructor(context: ServerContext, tickMs: number) {
+    this.context = context;
     this.tickMs = tickMs;
   }
 
   get nowMs(): number {
-    const elapsedMs = this.clock.elapsedMs();
-    const { minPeriodMs = 0 } = this.clock;
+    const elapsedMs = this.context.peerClock.elapsedMs();
+    const { minPeriodMs = 0 } = this.context.clock;
     const periodMs = Math.max(this.tickMs, minPeriodMs, this.seenPeriodMs);
     this.passedMs += ((elapsedMs - this.seenMs) * this.tickMs) / periodMs;
     this.seenMs = elapsedMs;

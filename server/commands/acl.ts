@@ -1,5 +1,7 @@
 /** ACL: users and their rights. */
+
 import { createHash } from 'node:crypto';
+import { steadyNow } from '../../datatypes/clock.js';
 import { type Command, command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
@@ -456,7 +458,7 @@ function replyLog({ clock, reply, server }: ServerCall, count: number): void {
     reply.text('username');
     reply.bulk(latin1Bytes(entry.username));
     reply.text('age-seconds');
-    reply.double((clock.now() - entry.updatedAtMs) / 1000);
+    reply.double((steadyNow(clock) - entry.seenAtMs) / 1000);
     reply.text('client-info');
     reply.bulk(entry.clientInfo);
     reply.text('entry-id');

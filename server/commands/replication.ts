@@ -261,7 +261,7 @@ function acknowledge(call: ServerCall, i: number): void {
   const { client, server } = call;
   if (!client.isReplica) return;
   const synced = i + 2 < call.argc && call.is(i + 1, 'fack') ? call.int(i + 2) : -1;
-  const nowMs = server.context.clock.elapsedMs();
+  const nowMs = server.context.peerClock.elapsedMs();
   server.replication.replicas.acknowledged(client.id, call.int(i), synced, nowMs);
   server.blockedClients.acknowledged();
 }

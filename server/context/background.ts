@@ -58,8 +58,12 @@ export class Background {
   }
 
   /** Runs `work` in `delayMs` milliseconds. */
-  later(delayMs: number, work: () => void): Timer {
-    return this.context.clock.after(delayMs, () => {
+  later(
+    delayMs: number,
+    work: () => void,
+    clock: Pick<Clock, 'after'> = this.context.clock,
+  ): Timer {
+    return clock.after(delayMs, () => {
       this.context.lifecycle.beforeBackgroundWork();
       this.run(work);
     });

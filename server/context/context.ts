@@ -4,7 +4,7 @@
  * Parts that only a few others need are not in here: `server.ts` hands them to those few.
  */
 
-import type { Clock } from '../../datatypes/clock.js';
+import { type Clock, steadyNow } from '../../datatypes/clock.js';
 import { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import { Random, type RandomSource, SystemRandom } from '../../datatypes/random.js';
 import { Arena } from '../../datatypes/store/arena.js';
@@ -26,6 +26,7 @@ import { ServerEffects } from './effects.js';
 import { Emulation } from './emulation.js';
 import type { Lifecycle } from './lifecycle.js';
 import { type Network, SystemNetwork } from './network.js';
+import { PeerClock } from './peer-clock.js';
 import { Rejections } from './rejections.js';
 import { Shutdown } from './shutdown.js';
 
@@ -44,6 +45,8 @@ export interface ContextParts {
 export class ServerContext {
   readonly config: Config;
   readonly clock: Clock;
+  /** @internal */
+  readonly peerClock: PeerClock;
   readonly log: LogWriter;
   readonly emulation: Emulation;
   readonly rejections: Rejections;
@@ -67,6 +70,8 @@ export class ServerContext {
   readonly runId: string;
   /** In ms since 1970. */
   readonly startedAtMs: number;
+  /** The same moment on the scale of `steadyNow`. @internal */
+  readonly upSinceMs: number;
   /**
    * The error for clients that come while a slow script is unfinished; null when there is none. Until such a script
    * ends, time stands still for keys: none of them expires.
@@ -92,6 +97,7 @@ export class ServerContext {
     this.secrets = seed === undefined ? new SystemRandom() : this.random;
     clock.refresh();
     this.startedAtMs = clock.now();
+    this.upSinceMs = steadyNow(clock);
     this.runId = this.secrets.hex(40);
     this.keyspace = new Keyspace({
       arena: this.arena,
@@ -107,14 +113,16 @@ export class ServerContext {
     });
     this.latency = new LatencyMonitor(config.values, () => clock.now());
     this.cron = new Cron(this);
+    this.peerClock = new PeerClock(clock, () => 1000 / this.cron.hz);
     this.cron.every('tls', () => this.network.tls.reloadIfDue(), 1000);
     this.cron.every('temporary files', () => this.disk.discardAgain(), 1000);
   }
 
-  /** The date for idle times and limits of clients, in ms since 1970. It goes on during a slow script. */
-  get dateMs(): number {
+  /** `steadyNow` for idle times and limits of clients. It continues during a slow script. @internal */
+  get steadyMs(): number {
     const { busy, clock } = this;
-    return busy === null ? clock.now() : Math.floor(clock.nowMicros() / 1000);
+    const sinceRefreshMs = busy === null ? 0 : Math.floor(clock.nowMicros() / 1000) - clock.now();
+    return steadyNow(clock) + sinceRefreshMs;
   }
 
   /** Updates the cached time by which keys expire, except during a slow script. @returns `Clock.elapsedMs`. */

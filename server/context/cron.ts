@@ -8,6 +8,7 @@ import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Config } from '../config/config.js';
 import type { Stats } from '../metrics/stats.js';
 import type { Background } from './background.js';
+import type { PeerClock } from './peer-clock.js';
 
 const LOWEST_HZ = 1;
 export const HIGHEST_HZ = 500;
@@ -24,6 +25,8 @@ interface Task {
 export interface CronContext {
   readonly config: Config;
   readonly clock: Clock;
+  /** @internal */
+  readonly peerClock: PeerClock;
   readonly stats: Stats;
   readonly background: Background;
   readonly busy: Refusal | null;
@@ -60,10 +63,13 @@ export class Cron {
   }
 
   start(): void {
-    const { background, clock } = this.context;
+    const { background, clock, peerClock } = this.context;
     this.timer ??= clock.every(
       () => 1000 / this.hz,
-      () => background.run(() => this.tick()),
+      () => {
+        background.run(() => this.tick());
+        peerClock.elapsedMs();
+      },
     );
   }
 

@@ -226,7 +226,7 @@ export class Gate {
   /** At most once in a minute: an attacker with many connections must not fill the log. */
   private logAttack(from: string): void {
     const { clock, log } = this.context;
-    const nowMs = clock.now();
+    const nowMs = clock.elapsedMs();
     if (nowMs - this.attackLoggedAtMs <= ATTACK_LOG_PERIOD_MS) return;
     this.attackLoggedAtMs = nowMs;
     log.warning(

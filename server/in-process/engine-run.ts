@@ -52,6 +52,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
   log.output = plan.openLog?.(config) ?? null;
   const system = new SystemNetwork(new Tls(config, clock, log), config.values, log);
   system.opened = plan.opened;
+  const serverNetwork = new ServerNetwork(network, member, system);
   const engine = new Server({
     config,
     clock,
@@ -59,9 +60,10 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
     seed,
     log,
     process: { exit, roleChanged },
-    network: new ServerNetwork(network, member, system),
+    network: serverNetwork,
     commands: new CommandTable(plan.commands),
   });
+  engine.context.peerClock.hasOutsidePeers = () => serverNetwork.hasOutsidePeers(engine);
   if (log.output === null) {
     engine.modules.onFault = (name, error) =>
       process.stderr.write(`valkey-ts: module '${name}' failed: ${traceOf(error)}\n`);

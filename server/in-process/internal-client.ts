@@ -153,7 +153,7 @@ export function createInternalClient(server: Server, transport: Transport | null
     id: INTERNAL_CLIENT_ID,
     transport,
     db: databaseOf(server, 0),
-    nowMs: server.context.clock.now(),
+    nowMs: server.context.steadyMs,
     authenticated: true,
     maxBulkBytes: Number.POSITIVE_INFINITY,
     holder: server.context.arena,

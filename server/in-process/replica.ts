@@ -142,7 +142,7 @@ export async function resync(
     // Not only with its next tick, which a manual clock would hold up.
     for (const { context, primaryLink } of links.map(({ replica }) => replica)) {
       if (primaryLink.handshake.state !== 'connect') continue;
-      context.background.run(() => primaryLink.handshake.tick(clock.elapsedMs()));
+      context.background.run(() => primaryLink.handshake.tick(context.peerClock.elapsedMs()));
     }
     const found = links.map((link) => link.obstacle()).find((text) => text !== null);
     return found === undefined ? null : `a replica is not in sync: ${found}`;

@@ -21,8 +21,9 @@ export function factsOf(previous: Server, startup: ConfigValues): Omit<RestartFa
 export function inheritRole(next: Server, previous: Server, kept: KeptData): void {
   const hasSameData = kept === 'all' && previous.context.dataset.hasAllData;
   next.missingData.inherit(previous.missingData, hasSameData);
-  if (hasSameData)
-    next.primaryLink.handshake.downSinceMs = previous.primaryLink.handshake.downSinceMs;
+  const { downSinceMs } = previous.primaryLink.handshake;
+  if (hasSameData && downSinceMs >= 0)
+    next.primaryLink.handshake.downSinceMs = downSinceMs + previous.context.peerClock.omittedMs;
   if (kept !== 'none')
     next.context.config.override('replicaof', previous.context.config.values.replicaof || 'no one');
 }

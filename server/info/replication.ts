@@ -13,16 +13,16 @@ export const REPLICATION: InfoSection = {
   shown: 'default',
   lines: (server) => {
     const { context, replication } = server;
-    const { clock, config, isReplica } = context;
+    const { config, isReplica, peerClock } = context;
     const { ids, buffer, replicas } = replication;
     const { minReplicasMaxLag, minReplicasToWrite } = config.values;
     const isCounted = minReplicasToWrite > 0 && minReplicasMaxLag > 0;
     const good = isCounted
-      ? `min_slaves_good_slaves:${replicas.goodCount(clock.elapsedMs())}\r\n`
+      ? `min_slaves_good_slaves:${replicas.goodCount(peerClock.elapsedMs())}\r\n`
       : '';
     return server.infoLines`role:${isReplica ? 'slave' : 'master'}\r
 ${isReplica ? primaryLines(server) : ''}connected_slaves:${replicas.all.length}\r
-${good}${replicaLines(replication, clock.elapsedMs())}replicas_waiting_psync:${replication.psyncWaits.size}\r
+${good}${replicaLines(replication, peerClock.elapsedMs())}replicas_waiting_psync:${replication.psyncWaits.size}\r
 master_failover_state:${server.failover.state}\r
 master_replid:${ids.id}\r
 master_replid2:${ids.secondId}\r
@@ -46,7 +46,7 @@ function primaryLines({
 }: Server): string {
   const { downSinceMs, heardAtMs, state } = primaryLink.handshake;
   const { replicaAnnounced, replicaPriority, replicaReadOnly } = context.config.values;
-  const secondsSince = (ms: number) => Math.floor((context.clock.elapsedMs() - ms) / 1000);
+  const secondsSince = (ms: number) => Math.floor((context.peerClock.elapsedMs() - ms) / 1000);
   const [host, port] = context.config.values.replicaof.split(' ');
   const isUp = state === 'connected';
   const hasPosition = primaryLink.position !== null;

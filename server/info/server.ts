@@ -1,6 +1,7 @@
 /** INFO server: versions, the system, uptime and listeners. */
 
 import os from 'node:os';
+import { steadyNow } from '../../datatypes/clock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { secondsBetween } from '../clients/description.js';
 import { IS_EXECUTABLE, PROGRAM_PATH } from '../context/own-files.js';
@@ -49,7 +50,7 @@ node_version:${process.versions.node}\r
 function runtime(server: Server): string {
   const { config, clock, cron, runId } = server.context;
   const { values } = config;
-  const uptimeSeconds = secondsBetween(server.context.startedAtMs, clock.now());
+  const uptimeSeconds = secondsBetween(server.context.upSinceMs, steadyNow(clock));
   return server.infoLines`process_id:${process.pid}\r
 process_supervised:${server.supervisedBy}\r
 run_id:${runId}\r
@@ -60,7 +61,7 @@ uptime_in_days:${Math.floor(uptimeSeconds / SECONDS_PER_DAY)}\r
 hz:${cron.hz}\r
 configured_hz:${values.hz}\r
 clients_hz:${server.clientCron.hz}\r
-lru_clock:${Math.floor(clock.now() / 1000) % 2 ** 24}\r
+lru_clock:${Math.floor(steadyNow(clock) / 1000) % 2 ** 24}\r
 executable:${EXECUTABLE}\r
 config_file:${byteString(config.file ?? '')}\r
 io_threads_active:${server.ioThreads?.isActive ? 1 : 0}\r

@@ -19,10 +19,10 @@ export interface Answers {
 export class MigrateLink {
   /** The database that is selected on the other server; -1 when that is not known. */
   database = -1;
-  /** On the scale of `Clock.elapsedMs`. */
+  /** On the scale of `PeerClock`. */
   usedAtMs = 0;
 
-  private readonly clock: Clock;
+  private readonly clock: Pick<Clock, 'after'>;
   private readonly socket: net.Socket;
   private readonly input = new LineInput();
   private lines: string[] = [];
@@ -34,7 +34,7 @@ export class MigrateLink {
   /** Takes the replies; null when none are waited for. */
   private take: ((answers: Answers) => void) | null = null;
 
-  constructor(clock: Clock, socket: net.Socket) {
+  constructor(clock: Pick<Clock, 'after'>, socket: net.Socket) {
     this.clock = clock;
     this.socket = socket;
     socket.on('data', (bytes: Buffer) => this.receive(bytes));

@@ -30,7 +30,7 @@ export class MigrateLinks {
   async open(host: string, port: string, timeoutMs: number): Promise<MigrateLink | null> {
     const name = `${host}:${port}`;
     const link = this.links.get(name) ?? (await this.connect(name, host, port, timeoutMs));
-    if (link !== null) link.usedAtMs = this.context.clock.elapsedMs();
+    if (link !== null) link.usedAtMs = this.context.peerClock.elapsedMs();
     return link;
   }
 
@@ -51,7 +51,7 @@ export class MigrateLinks {
     const opening = this.openSocket(host, Number.parseInt(port, 10) || 0, timeoutMs);
     const socket = await opening.catch(() => null);
     if (socket === null) return null;
-    const link = new MigrateLink(this.context.clock, socket);
+    const link = new MigrateLink(this.context.peerClock, socket);
     if (socket.destroyed) return link;
     this.links.set(name, link);
     socket.on('close', () => {
@@ -62,7 +62,7 @@ export class MigrateLinks {
 
   /** Null when no server was reached. A socket that was refused is returned: writing to it fails. */
   private openSocket(host: string, port: number, timeoutMs: number): Promise<net.Socket | null> {
-    const { clock, config, log, network } = this.context;
+    const { config, log, network, peerClock } = this.context;
     const isSecure = config.values.tlsCluster;
     return new Promise((resolve) => {
       // Node would take an empty name for this machine.
@@ -72,7 +72,7 @@ export class MigrateLinks {
         resolve(socket);
       });
       this.newest = socket;
-      const timer = clock.after(timeoutMs, () => socket.destroy());
+      const timer = peerClock.after(timeoutMs, () => socket.destroy());
       socket.on('error', (error: NodeJS.ErrnoException) => {
         log.verbose(`Connection of MIGRATE to ${host}:${port}: ${error.message}`);
         if (!isSecure && REFUSALS.has(error.code)) resolve(socket);
@@ -85,7 +85,7 @@ export class MigrateLinks {
   }
 
   private closeUnused(): void {
-    const nowMs = this.context.clock.elapsedMs();
+    const nowMs = this.context.peerClock.elapsedMs();
     for (const [name, link] of this.links) {
       if (nowMs - link.usedAtMs > KEPT_MS) this.drop(name, link);
     }

@@ -152,6 +152,7 @@ export class PeerRequests {
       timeoutMs,
       () => this.end(number, { absence: LATE }),
       realMs,
+      this.context.peerClock,
     );
   }
 

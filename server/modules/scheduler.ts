@@ -5,7 +5,7 @@
  * one slice. No timer is involved, so they also end on a clock that stands still.
  */
 import Denque from 'denque';
-import { MAX_TIMER_MS, type Timer } from '../../datatypes/clock.js';
+import { type Clock, MAX_TIMER_MS, type Timer } from '../../datatypes/clock.js';
 import { loopIterations, nextIteration } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
 import type { Pause, Steps, TimeLimit, Wait } from '../../modules/module.js';
@@ -47,6 +47,7 @@ export function afterEitherTime(
   delayMs: number,
   work: () => void,
   realMs = delayMs,
+  timers: Pick<Clock, 'after'> = clock,
 ): Timer {
   let isOver = false;
   const cancel = () => {
@@ -59,7 +60,7 @@ export function afterEitherTime(
     cancel();
     work();
   };
-  const timer = background.later(Math.min(delayMs, MAX_TIMER_MS), once);
+  const timer = background.later(Math.min(delayMs, MAX_TIMER_MS), once, timers);
   const afterRealTime = () =>
     void loopIterations(GRACE_ITERATIONS).then(() => background.run(once));
   const cancelReal = clock.isMovedByHand

@@ -63,9 +63,8 @@ export class ClientCron {
 
   private check(client: Client): void {
     const { clients, replies } = this;
-    const { clock } = this.context;
+    const { clock, steadyMs: nowMs } = this.context;
     const { input, output } = client;
-    const nowMs = clock.now();
     this.inputPeak.note(input.peakBytes, clock.elapsedMs());
     this.outputPeak.note(output.unsentBytes, clock.elapsedMs());
     if (client.transport === null || this.closeIfIdle(client, nowMs)) return;

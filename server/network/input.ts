@@ -99,7 +99,7 @@ export class Input {
     const { context } = this;
     const { stats } = client;
     stats.netInputBytes += bytes;
-    stats.lastInteractionAtMs = context.dateMs;
+    stats.lastInteractionAtMs = context.steadyMs;
     if (client.slotSource !== null) context.stats.slotImportBytes += bytes;
     else if (client.isPrimary) context.stats.replicationInputBytes += bytes;
     else context.stats.netInputBytes += bytes;

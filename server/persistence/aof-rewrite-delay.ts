@@ -10,7 +10,7 @@ export class AofRewriteDelay {
   failuresInARow = 0;
 
   private readonly context: ServerContext;
-  /** End of the current delay in ms since 1970, and its length. Both are 0 without a delay. */
+  /** End of the current delay on the scale of `steadyNow`, and its length. Both are 0 without a delay. */
   private untilMs = 0;
   private minutes = 0;
 
@@ -30,7 +30,7 @@ export class AofRewriteDelay {
       this.minutes = 0;
       return false;
     }
-    const nowMs = this.context.clock.now();
+    const nowMs = this.context.steadyMs;
     if (this.minutes !== 0 && nowMs < this.untilMs) return true;
     if (this.minutes !== 0 && this.untilMs !== 0) {
       this.untilMs = 0;

@@ -114,6 +114,8 @@ export class Loading {
   private loader: RdbLoader | null = null;
   /** On the scale of `Clock.elapsedMs`. */
   private sliceEndMs = 0;
+  /** `startedAtMs` on the scale of `steadyNow`. */
+  private loadingSinceMs = 0;
 
   constructor(context: ServerContext, parts: LoadingParts) {
     this.context = context;
@@ -122,7 +124,7 @@ export class Loading {
 
   /** Estimated time until the data is loaded. */
   get secondsLeft(): number {
-    const elapsed = Math.floor((this.context.clock.now() - this.startedAtMs) / 1000);
+    const elapsed = Math.floor((this.context.steadyMs - this.loadingSinceMs) / 1000);
     if (this.loadedBytes === 0) return 1;
     return Math.floor((elapsed * (this.totalBytes - this.loadedBytes)) / this.loadedBytes);
   }
@@ -262,6 +264,7 @@ export class Loading {
     this.hasEmptied = false;
     this.isOfRedis = false;
     this.startedAtMs = clock.now();
+    this.loadingSinceMs = this.context.steadyMs;
     this.totalBytes = totalBytes;
     this.position = { database: 0, id: '', offset: 0 };
     this.loadedBytes = 0;

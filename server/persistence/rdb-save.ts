@@ -70,7 +70,9 @@ export class RdbSave implements SnapshotJob {
   private readonly context: ServerContext;
   private readonly memoryUsage: MemoryUsage;
   private running: Running | null = null;
+  /** The last attempt and the last success, on the scale of `steadyNow`. */
   private triedAtMs = 0;
+  private savedAtMs: number;
   private readonly lock: FileLock;
   /** The server that `warnIfShared` last warned about. */
   private otherServer: string | null = null;
@@ -82,6 +84,7 @@ export class RdbSave implements SnapshotJob {
     this.memoryUsage = memoryUsage;
     this.lock = new FileLock(context.disk);
     this.lastSavedAtMs = context.startedAtMs;
+    this.savedAtMs = context.upSinceMs;
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
   }
 
@@ -154,7 +157,7 @@ export class RdbSave implements SnapshotJob {
       this.warnIfShared();
       this.isScheduled = false;
     }
-    this.triedAtMs = this.context.clock.now();
+    this.triedAtMs = this.context.steadyMs;
     const options = this.fileOptions(name, path);
     const file = new BackgroundFile(options, (failure) => this.fail(failure, name));
     this.begin(file, { name, path }, onEnd, contents);
@@ -272,18 +275,18 @@ export class RdbSave implements SnapshotJob {
     const { context } = this;
     context.effects.dirty = Math.max(0, context.effects.dirty - changes);
     this.lastSavedAtMs = context.clock.now();
+    this.savedAtMs = context.steadyMs;
     this.lastSucceeded = true;
     context.lifecycle.datasetStored('rdb');
   }
 
   /** Starts a background save if one is scheduled, or a save point is reached. */
   private check(): void {
-    const { clock, config, effects, log } = this.context;
-    const { lastSavedAtMs } = this;
+    const { config, effects, log, steadyMs } = this.context;
     if (!this.context.dataset.maySnapshot) return;
-    if (!this.lastSucceeded && clock.now() - this.triedAtMs <= RETRY_DELAY_SECONDS * 1000) return;
+    if (!this.lastSucceeded && steadyMs - this.triedAtMs <= RETRY_DELAY_SECONDS * 1000) return;
     if (this.isScheduled) return this.start();
-    const elapsed = Math.floor(clock.now() / 1000) - Math.floor(lastSavedAtMs / 1000);
+    const elapsed = Math.floor(steadyMs / 1000) - Math.floor(this.savedAtMs / 1000);
     for (const { seconds, changes } of config.values.save) {
       if (effects.dirty < changes || elapsed <= seconds) continue;
       log.notice(`${changes} changes in ${seconds} seconds. Saving...`);

@@ -58,7 +58,7 @@ export class Failover {
     const { context, parts } = this;
     this.options = options;
     context.log.notice(`FAILOVER requested to ${this.targetName}.`);
-    this.beganAtMs = context.clock.elapsedMs();
+    this.beganAtMs = context.peerClock.elapsedMs();
     this.state = 'waiting-for-sync';
     parts.pause.begin('failover', 'write');
     this.offset = parts.replication.offset;
@@ -73,9 +73,9 @@ export class Failover {
 
   private check(): void {
     if (this.state !== 'waiting-for-sync' || !this.context.dataset.isSettled) return;
-    const { clock, log } = this.context;
+    const { log, peerClock } = this.context;
     const { isForced, target, timeoutMs } = this.options;
-    if (timeoutMs > 0 && clock.elapsedMs() - this.beganAtMs >= timeoutMs) {
+    if (timeoutMs > 0 && peerClock.elapsedMs() - this.beganAtMs >= timeoutMs) {
       if (!isForced || target === null) {
         return this.abort('Replica never caught up before timeout');
       }

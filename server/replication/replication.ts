@@ -77,7 +77,7 @@ export class Replication implements ReplicasHost {
   private readonly fullSync: FullSyncSender;
   private idsMade = 0;
   private pingedAtMs = 0;
-  /** When the last replica left, on the scale of `Clock.elapsedMs`; -1 while there is one. */
+  /** When the last replica left, on the scale of `PeerClock`; -1 while there is one. */
   private aloneSinceMs = -1;
   /** Feeds that start with the next flush: +CONTINUE must be sent before the stream. */
   private readonly starting: Feed[] = [];
@@ -98,7 +98,7 @@ export class Replication implements ReplicasHost {
       context.config.onChange(name, () => this.settingChanged());
     }
     context.config.onChange('repl-backlog-size', () => this.backlogResized());
-    this.replicas.refreshGoodCount(context.clock.elapsedMs());
+    this.replicas.refreshGoodCount(context.peerClock.elapsedMs());
     context.cron.every('replicas', () => this.tick(), TICK_MS);
     context.cron.every('slow replicas', () => this.enforceOutputLimits());
   }
@@ -208,7 +208,7 @@ export class Replication implements ReplicasHost {
    * @returns The status reply. Null for a full sync: +FULLRESYNC is sent when its snapshot begins.
    */
   handlePsync(client: Client, id: string, from: number): string | null {
-    const { clock, log } = this.context;
+    const { log, peerClock } = this.context;
     const replconf = this.replconfOf(client);
     const name = this.nameOf(client);
     const reason =
@@ -222,7 +222,7 @@ export class Replication implements ReplicasHost {
         `Partial resynchronization request from ${name} accepted. Sending ${this.offset - from + 1} bytes of backlog starting from offset ${from}.`,
       );
       client.isReplica = true;
-      this.replicas.addForPartialResync(client.id, replconf, from - 1, clock.elapsedMs());
+      this.replicas.addForPartialResync(client.id, replconf, from - 1, peerClock.elapsedMs());
       this.psyncWaits.end(replconf.rdbClientId);
       return replconf.capaPsync2 ? `CONTINUE ${this.ids.id}` : 'CONTINUE';
     }
@@ -239,13 +239,18 @@ export class Replication implements ReplicasHost {
 
   /** Makes the client a replica that waits for a BGSAVE. @param isPrePsync - Whether it sent SYNC. */
   startFullSync(client: Client, isPrePsync: boolean): void {
-    const { clock, log } = this.context;
+    const { log, peerClock } = this.context;
     this.olderReplicas.checkMayLoad(this.replconfOf(client), this.nameOf(client));
     this.syncs.full++;
     client.isReplica = true;
     if (this.settings.replDisableTcpNodelay) client.transport?.disableNoDelay();
     this.ensureBacklog();
-    this.replicas.addForFullSync(client.id, this.replconfOf(client), isPrePsync, clock.elapsedMs());
+    this.replicas.addForFullSync(
+      client.id,
+      this.replconfOf(client),
+      isPrePsync,
+      peerClock.elapsedMs(),
+    );
     if (this.fullSync.isDiskless) {
       log.notice('Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC');
     }
@@ -261,7 +266,7 @@ export class Replication implements ReplicasHost {
 
   /** Whether there are enough good replicas depends on settings, and on this server's role. */
   private settingChanged(): undefined {
-    this.replicas.refreshGoodCount(this.context.clock.elapsedMs());
+    this.replicas.refreshGoodCount(this.context.peerClock.elapsedMs());
   }
 
   private backlogResized(): undefined {
@@ -270,7 +275,7 @@ export class Replication implements ReplicasHost {
 
   /** Starts a full sync for the replicas that wait for one, if it is due. */
   startSyncs(): void {
-    if (!this.parts.clients.isClosed) this.replicas.startIfDue(this.context.clock.elapsedMs());
+    if (!this.parts.clients.isClosed) this.replicas.startIfDue(this.context.peerClock.elapsedMs());
   }
 
   /** Sends REPLCONF GETACK to all replicas. A replica cannot: its stream is that of its primary, byte for byte. */
@@ -489,7 +494,7 @@ export class Replication implements ReplicasHost {
     const sink = new StreamSink(buffer, () => this.parts.replies.flushSoon());
     this.context.effects.addSink(sink);
     this.sink = sink;
-    this.pingedAtMs = this.context.clock.elapsedMs();
+    this.pingedAtMs = this.context.peerClock.elapsedMs();
   }
 
   private detachSink(): void {
@@ -514,7 +519,7 @@ export class Replication implements ReplicasHost {
       `Setting secondary replication ID to ${secondId}, valid up to offset: ${secondOffset + 1}. New replication ID is ${id}`,
     );
     this.attachSink(buffer);
-    this.aloneSinceMs = this.context.clock.elapsedMs();
+    this.aloneSinceMs = this.context.peerClock.elapsedMs();
     this.settingChanged();
   }
 
@@ -539,7 +544,7 @@ export class Replication implements ReplicasHost {
     if (isReplica) return;
     ids.shift(this.newId(), offset);
     this.attachSink(buffer);
-    this.aloneSinceMs = this.context.clock.elapsedMs();
+    this.aloneSinceMs = this.context.peerClock.elapsedMs();
   }
 
   /** Continues under a new replication ID. Replicas are disconnected, to learn it with their next PSYNC. */
@@ -591,22 +596,22 @@ export class Replication implements ReplicasHost {
     this.feeds.delete(client);
     this.psyncWaits.connectionEnded(client.id);
     this.replicas.closed(client.id);
-    this.replicas.refreshGoodCount(this.context.clock.elapsedMs());
+    this.replicas.refreshGoodCount(this.context.peerClock.elapsedMs());
     this.fullSync.abortIfUnneeded();
     if (!this.parts.clients.isClosed) {
       this.context.log.notice(`Connection with replica ${name} lost.`);
     }
-    if (this.replicas.all.length === 0) this.aloneSinceMs = this.context.clock.elapsedMs();
+    if (this.replicas.all.length === 0) this.aloneSinceMs = this.context.peerClock.elapsedMs();
   }
 
   private tick(): void {
     const { buffer } = this;
-    const nowMs = this.context.clock.elapsedMs();
+    const nowMs = this.context.peerClock.elapsedMs();
     if (buffer === null) return this.replicas.refreshGoodCount(nowMs);
     const { replPingReplicaPeriod } = this.settings;
     for (const replica of this.replicas.all) {
       const { stats } = this.parts.clients.get(replica.clientId) ?? {};
-      const idleMs = this.context.dateMs - (stats?.lastInteractionAtMs ?? 0);
+      const idleMs = this.context.steadyMs - (stats?.lastInteractionAtMs ?? 0);
       this.replicas.heard(replica, nowMs - idleMs);
     }
     this.replicas.tick(nowMs);
@@ -634,7 +639,7 @@ export class Replication implements ReplicasHost {
     const { cluster, failover } = this.parts;
     // A failover waits for a replica to reach the offset, which must therefore stand still.
     if (this.isReplica || failover.state !== 'no-failover' || cluster?.isHandingOver) return;
-    this.pingedAtMs = this.context.clock.elapsedMs();
+    this.pingedAtMs = this.context.peerClock.elapsedMs();
     this.appendControl(PING);
   }
 
@@ -642,9 +647,9 @@ export class Replication implements ReplicasHost {
   private enforceOutputLimits(): void {
     if (this.buffer === null) return;
     const { clientOutputBufferLimit, replBacklogSize } = this.settings;
-    const dateMs = this.context.clock.now();
+    const nowMs = this.context.peerClock.lastMs;
     for (const feed of this.allFeeds) {
-      if (!feed.exceedsLimit(clientOutputBufferLimit.replica, replBacklogSize, dateMs)) continue;
+      if (!feed.exceedsLimit(clientOutputBufferLimit.replica, replBacklogSize, nowMs)) continue;
       this.psyncWaits.end(feed.client.id);
       this.parts.replies.limits.close(feed.client);
     }

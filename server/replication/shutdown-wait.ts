@@ -22,7 +22,7 @@ export class ShutdownWait {
   private readonly context: ServerContext;
   private readonly parts: ShutdownWaitParts;
   private timer: Timer | null = null;
-  /** When it gives up waiting, on the scale of `Clock.elapsedMs`. */
+  /** When it gives up waiting, on the scale of `PeerClock`. */
   private endsAtMs = 0;
 
   constructor(context: ServerContext, parts: ShutdownWaitParts) {
@@ -32,7 +32,7 @@ export class ShutdownWait {
 
   /** Milliseconds until it gives up waiting; null when it does not wait. */
   get remainingMs(): number | null {
-    return this.timer && Math.ceil(this.endsAtMs - this.context.clock.elapsedMs());
+    return this.timer && Math.ceil(this.endsAtMs - this.context.peerClock.elapsedMs());
   }
 
   stop(): void {
@@ -42,7 +42,7 @@ export class ShutdownWait {
 
   /** Resolves when the replicas have caught up, or the time is over. */
   wait(options: ShutdownOptions): boolean | Promise<boolean> {
-    const { clock, config, log } = this.context;
+    const { clock, config, log, peerClock } = this.context;
     const { pause, replication } = this.parts;
     const { shutdownTimeout } = config.values;
     // Read before GETACK, which advances it.
@@ -55,12 +55,12 @@ export class ShutdownWait {
     replication.sendGetack();
     pause.begin('shutdown', 'write');
     log.notice('Waiting for replicas before shutting down.');
-    this.endsAtMs = clock.elapsedMs() + shutdownTimeout * 1000;
+    this.endsAtMs = peerClock.elapsedMs() + shutdownTimeout * 1000;
     return new Promise((resolve) => {
       this.timer = clock.every(
         () => CHECK_PERIOD_MS,
         () => {
-          if (clock.elapsedMs() < this.endsAtMs && this.lagging(offset).length > 0) return;
+          if (peerClock.elapsedMs() < this.endsAtMs && this.lagging(offset).length > 0) return;
           this.stop();
           this.report(offset);
           resolve(true);
@@ -74,7 +74,7 @@ export class ShutdownWait {
   }
 
   private report(offset: number): void {
-    const { clock, log } = this.context;
+    const { log, peerClock } = this.context;
     const { replication } = this.parts;
     const total = replication.replicas.all.length;
     if (total === 0) return;
@@ -82,7 +82,7 @@ export class ShutdownWait {
     for (const replica of lagging) {
       const { ackOffset, heardAtMs, state } = replica;
       const { address, port } = replication.addressOf(replica);
-      const lag = state === 'online' ? Math.floor((clock.elapsedMs() - heardAtMs) / 1000) : 0;
+      const lag = state === 'online' ? Math.floor((peerClock.elapsedMs() - heardAtMs) / 1000) : 0;
       log.notice(
         `Lagging replica ${address}:${port} reported offset ${offset - ackOffset} behind master, lag=${lag}, state=${state}.`,
       );

@@ -5,6 +5,7 @@
  * and then converted to Lua values. All calls use the same request and writer.
  */
 
+import { steadyNow } from '../../datatypes/clock.js';
 import { Destination } from '../../persistence/propagation.js';
 import { MAX_DOUBLE, writeDouble } from '../../protocol/bytes/doubles.js';
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
@@ -120,7 +121,7 @@ export class ScriptCalls {
       id: 0,
       transport: null,
       db: keyspace.databases[0] as (typeof keyspace.databases)[0],
-      nowMs: clock.now(),
+      nowMs: steadyNow(clock),
       authenticated: true,
       maxBulkBytes: config.values.protoMaxBulkLen,
       holder: arena,

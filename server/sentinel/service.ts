@@ -3,7 +3,6 @@
 import { accessSync, constants } from 'node:fs';
 import { isIP } from 'node:net';
 import type { Timer } from '../../datatypes/clock.js';
-import { dateWithoutSkips } from '../../datatypes/clock.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import { configurationLines, readDirective } from '../../replication/sentinel/configuration.js';
@@ -24,6 +23,8 @@ import { SentinelScripts } from './scripts.js';
 
 /** Each tick has a random frequency from this up to twice as much. */
 const MIN_HZ = 10;
+/** The logic takes the time 0 for long ago. */
+const START_MS = 2 ** 40;
 const SAVE_RETRY_MS = 1000;
 const ID_DIGITS = 40;
 /** The exit code of SENTINEL SIMULATE-FAILURE. */
@@ -49,6 +50,7 @@ export class SentinelService implements SentinelHost {
     this.context = context;
     this.parts = parts;
     this.logic = new Sentinel(this);
+    context.peerClock.maxJumpMs = () => this.logic.state.periods['tilt-trigger'];
     this.names = new SentinelNames(context, (...change) => {
       if (this.timer !== null)
         context.background.run(() => nameResolved(this.sentinel.state, ...change));
@@ -64,7 +66,8 @@ export class SentinelService implements SentinelHost {
 
   /** The logic, set to the current time. */
   get sentinel(): Sentinel {
-    return this.logic.at(dateWithoutSkips(this.context.clock));
+    const { clock, peerClock } = this.context;
+    return this.logic.at(START_MS + Math.floor(peerClock.elapsedMs()), clock.now());
   }
 
   /**
@@ -103,7 +106,7 @@ export class SentinelService implements SentinelHost {
     if (unsavedAtMs !== null && context.clock.elapsedMs() - unsavedAtMs >= SAVE_RETRY_MS)
       this.save(true);
     this.sentinel.tick();
-    this.scripts.tick(dateWithoutSkips(this.context.clock));
+    this.scripts.tick(this.logic.state.nowMs);
   }
 
   stop(): void {

@@ -6,6 +6,7 @@
  */
 
 import type { ClusterState } from '../../../cluster/state.js';
+import { steadyNow } from '../../../datatypes/clock.js';
 import type { SlotRange } from '../../../datatypes/store/slots/slots.js';
 import { TextMap } from '../../../protocol/bytes/text-map.js';
 import type { Keyspace } from '../../module.js';
@@ -84,7 +85,7 @@ export class KeptMatches {
     const bytes = name.length + bytesOfMatches(index, query) + BYTES_PER_SLOT * index.documents.end;
     const fits = arena.transientBytes + bytes <= (settings.maxmemory || Infinity);
     if (!isNeededAgain || !fits || !heap.mayRetain(bytes)) return matches;
-    this.entries.set(name, { index, matches, bytes, expiresAtMs: clock.now() + MAX_IDLE_MS });
+    this.entries.set(name, { index, matches, bytes, expiresAtMs: steadyNow(clock) + MAX_IDLE_MS });
     index.watchers.add(matches);
     arena.outsideBytes += bytes;
     arena.transientBytes += bytes;
@@ -104,7 +105,7 @@ export class KeptMatches {
   sweep(): void {
     const { entries, keyspace } = this;
     for (const [name, { expiresAtMs, index }] of entries) {
-      if (entries.size > MAX_ENTRIES || index.isClosed || expiresAtMs < keyspace.clock.now())
+      if (entries.size > MAX_ENTRIES || index.isClosed || expiresAtMs < steadyNow(keyspace.clock))
         this.delete(name);
     }
   }

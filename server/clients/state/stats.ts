@@ -2,6 +2,7 @@
 import type { Command } from '../../../datatypes/command/command.js';
 
 export class ClientStats {
+  /** Both are on the scale of `steadyNow`. */
   readonly connectedAtMs: number;
   lastInteractionAtMs: number;
   lastCommand: Command | null = null;

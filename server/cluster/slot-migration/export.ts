@@ -10,7 +10,6 @@ import type net from 'node:net';
 import { grantSlots } from '../../../cluster/administration.js';
 import { broadcastPong } from '../../../cluster/gossip.js';
 import type { ClusterNode } from '../../../cluster/node.js';
-import { dateWithoutSkips } from '../../../datatypes/clock.js';
 import { AofEncoder } from '../../../persistence/aof/encoder.js';
 import type { Snapshot, SnapshotParts } from '../../../persistence/snapshot.js';
 import type { SnapshotRun } from '../../../persistence/snapshot-run.js';
@@ -76,7 +75,7 @@ export class SlotExport implements SnapshotJob {
   private client: Client | null = null;
   private feed: ChangeFeed | null = null;
   private run: SnapshotRun | null = null;
-  /** The end of the write pause, on the scale of `Clock.elapsedMs`; 0 without one. */
+  /** The end of the write pause, on the scale of `PeerClock`; 0 without one. */
   private pausedUntilMs = 0;
   /** Ticks in a row in which less was left to send than was sent since the tick before. */
   private nearTicks = 0;
@@ -276,9 +275,10 @@ export class SlotExport implements SnapshotJob {
 
   /** Fails the migration if the queued writes exceed the output limit of replicas. */
   private enforceOutputLimit(): void {
-    const { config, dateMs, log, stats } = this.context;
+    const { config, log, peerClock, stats } = this.context;
     const limit = config.values.clientOutputBufferLimit.replica;
-    if (!exceedsOutputLimit(limit, this.link?.changeBytes ?? 0, this.output, dateMs)) return;
+    if (!exceedsOutputLimit(limit, this.link?.changeBytes ?? 0, this.output, peerClock.lastMs))
+      return;
     stats.outputBufferLimitDisconnections++;
     log.warning(`Slot migration ${this.job}: the target is beyond the output limit of replicas.`);
     this.link?.close();
@@ -315,7 +315,7 @@ export class SlotExport implements SnapshotJob {
   }
 
   private pauseFor(durationMs: number): void {
-    const untilMs = this.context.clock.elapsedMs() + durationMs;
+    const untilMs = this.context.peerClock.elapsedMs() + durationMs;
     if (untilMs <= this.pausedUntilMs) return;
     this.pausedUntilMs = untilMs;
     this.parts.pause.begin('slots', 'write', durationMs);
@@ -326,7 +326,7 @@ export class SlotExport implements SnapshotJob {
   }
 
   private get pauseLeftMs(): number {
-    return this.pausedUntilMs - this.context.clock.elapsedMs();
+    return this.pausedUntilMs - this.context.peerClock.elapsedMs();
   }
 
   private failoverRequested(): void {
@@ -351,7 +351,7 @@ export class SlotExport implements SnapshotJob {
   /** Checks timeouts, and advances the job. Called every 100 ms. @param isSecond - Whether an ACK is due. */
   tick(isSecond: boolean): void {
     const { context, job } = this;
-    const silentSeconds = dateWithoutSkips(context.clock) / 1000 - job.acknowledgedAtSeconds;
+    const silentSeconds = (context.peerClock.elapsedMs() - job.acknowledgedAtMs) / 1000;
     if (job.state !== 'failover-granted' && silentSeconds > context.config.values.replTimeout + 1) {
       context.log.warning(`Timing out slot migration ${job} after not receiving ack for too long`);
       return this.fail('Timed out after too long with no interaction');

@@ -48,7 +48,7 @@ export class SlotImport implements SlotSource {
   private readonly parts: ImportParts;
   /** The source; null on a replica, which gets the keys from its primary, and when the move is over. */
   private client: Client | null;
-  /** When the source last sent something, and when REQUEST-FAILOVER was sent; on the scale of `Clock.elapsedMs`. */
+  /** When the source last sent something, and when REQUEST-FAILOVER was sent; on the scale of `PeerClock`. */
   private heardAtMs: number;
   private askedAtMs = 0;
 
@@ -57,7 +57,7 @@ export class SlotImport implements SlotSource {
     this.parts = parts;
     this.job = job;
     this.client = client;
-    this.heardAtMs = context.clock.elapsedMs();
+    this.heardAtMs = context.peerClock.elapsedMs();
     if (client === null) return;
     client.slotSource = this;
     client.mustObey = true;
@@ -72,7 +72,7 @@ export class SlotImport implements SlotSource {
   }
 
   beginTurn(): void {
-    this.heardAtMs = this.context.clock.elapsedMs();
+    this.heardAtMs = this.context.peerClock.elapsedMs();
     this.parts.expiryPolicy.obey(true);
   }
 
@@ -157,7 +157,7 @@ export class SlotImport implements SlotSource {
       if (isPrimary && context.dataset.isSettled) this.ownersChanged();
       return;
     }
-    const silentMs = context.clock.elapsedMs() - this.heardAtMs;
+    const silentMs = context.peerClock.elapsedMs() - this.heardAtMs;
     if (silentMs > context.config.values.replTimeout * 1000) {
       context.log.warning(`Timing out slot migration ${job} after not receiving ack for too long`);
       return this.fail('Timed out after too long with no interaction');

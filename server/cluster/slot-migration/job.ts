@@ -1,6 +1,5 @@
 /** The state of one slot migration, as CLUSTER GETSLOTMIGRATIONS shows it. */
 
-import { dateWithoutSkips } from '../../../datatypes/clock.js';
 import type { ServerContext } from '../../context/context.js';
 import type { SlotRanges } from './ranges.js';
 
@@ -53,11 +52,13 @@ export class SlotJob implements JobParts {
   state: JobState;
   /** Why it failed; otherwise empty. */
   message = '';
-  /** All times are in seconds since 1970. */
+  /** The dates are in seconds since 1970. */
   readonly createdAtSeconds: number;
   updatedAtSeconds: number;
   /** When the other node last sent an ACK. */
-  acknowledgedAtSeconds: number;
+  acknowledgedAtSeconds = 0;
+  /** The same moment on the scale of `PeerClock`. */
+  acknowledgedAtMs = 0;
   /** Bytes that the snapshot wrote early because commands were about to change them. */
   copyOnWriteBytes = 0;
 
@@ -73,11 +74,11 @@ export class SlotJob implements JobParts {
     this.state = state;
     this.createdAtSeconds = this.nowSeconds;
     this.updatedAtSeconds = this.nowSeconds;
-    this.acknowledgedAtSeconds = this.nowSeconds;
+    this.acknowledged();
   }
 
   private get nowSeconds(): number {
-    return Math.floor(dateWithoutSkips(this.context.clock) / 1000);
+    return Math.floor(this.context.clock.now() / 1000);
   }
 
   get isOver(): boolean {
@@ -108,6 +109,7 @@ export class SlotJob implements JobParts {
 
   acknowledged(): void {
     this.acknowledgedAtSeconds = this.nowSeconds;
+    this.acknowledgedAtMs = this.context.peerClock.elapsedMs();
   }
 
   /** For the log. */

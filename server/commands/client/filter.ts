@@ -111,7 +111,8 @@ function atLeastSeconds(filter: string, atMs: (client: Client) => number): Reade
   return (call, i) => {
     const seconds = call.bigint(i, filterNotAnInteger(filter));
     if (seconds <= 0n) throw filterNotPositive(filter);
-    return (client) => BigInt(secondsBetween(atMs(client), call.clock.now())) >= seconds;
+    return (client) =>
+      BigInt(secondsBetween(atMs(client), call.server.context.steadyMs)) >= seconds;
   };
 }
 

@@ -5,11 +5,16 @@
 import { EventEmitter } from 'node:events';
 import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import type { Replica } from '../../../replication/replicas.js';
 import type { Endpoint } from '../../context/listen.js';
 import type { Network } from '../../context/network.js';
 import type { Resolver } from '../../context/resolver.js';
+import { SocketTransport } from '../../network/socket-transport.js';
+import { addressKey } from '../../redirect/address.js';
+import type { Server } from '../../server.js';
 import type { Handshake } from '../../tls/acceptor.js';
 import type { Tls } from '../../tls/tls.js';
+import { claims } from '../connection/claimed-addresses.js';
 import { noEffect } from '../connection/engine-connection.js';
 import type { LocalNetwork } from './local-network.js';
 import type { NetworkMember } from './member.js';
@@ -21,6 +26,8 @@ export interface MemoryAddress extends Endpoint {
 }
 
 export class ServerNetwork implements Network {
+  /** Whether the server has ever reached a server of another process. */
+  private hasReachedOut = false;
   private readonly member: NetworkMember;
   private readonly local: LocalNetwork;
   private readonly system: Network;
@@ -62,11 +69,30 @@ export class ServerNetwork implements Network {
 
   connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
     if (!this.local.carries(address, isSecure)) {
-      return this.local.noteSystemLink(this.system.connect(address, isSecure, opened));
+      const socket = this.system.connect(address, isSecure, () => {
+        this.hasReachedOut ||= !isInProcess(address);
+        opened();
+      });
+      return this.local.noteSystemLink(socket);
     }
     const socket = this.local.connect(this.member, address);
     return (socket as unknown as net.Socket).once('connect', opened);
   }
+
+  /** A server connects to each of its peers, except to its replicas. */
+  hasOutsidePeers({ clients, replication }: Server): boolean {
+    const isOutside = ({ clientId, replconf }: Replica): boolean => {
+      const transport = clients.get(clientId)?.transport;
+      if (!(transport instanceof SocketTransport) || this.local.isLink(transport.socket))
+        return false;
+      return !isInProcess({ host: transport.socket.remoteAddress ?? '', port: replconf.port });
+    };
+    return this.hasReachedOut || replication.replicas.all.some(isOutside);
+  }
+}
+
+function isInProcess(address: Endpoint): boolean {
+  return claims.listening.has(addressKey(address)) || claims.has(address);
 }
 
 /** What `Network.listen` returns, without a socket of the system. */

@@ -102,16 +102,14 @@ async function resetTime(timeline: readonly ValkeyServer[]): Promise<void> {
   // Keys that have expired must not reappear.
   await skipTime(timeline, 0);
   for (const { clock, engine } of timeline) {
-    const { clients, context, rdbSave } = engine;
+    const { context, rdbSave } = engine;
     if (clock instanceof ManualClock) clock.reset();
     if (clock instanceof SystemClock) clock.skip(-clock.skippedMs);
     // A script must keep the date at which it began.
     if (context.busy === null) clock.refresh();
     const nowMs = Math.floor(clock.nowMicros() / 1000);
-    // Timeouts and save points would otherwise wait for the skipped time again.
+    // LASTSAVE must not be in the future.
     rdbSave.lastSavedAtMs = Math.min(rdbSave.lastSavedAtMs, nowMs);
-    for (const { stats } of clients.values())
-      stats.lastInteractionAtMs = Math.min(stats.lastInteractionAtMs, nowMs);
   }
 }
 

@@ -49,9 +49,9 @@ export class Feed {
    * Whether the replica exceeds its output limit. Lag within the backlog is exempt, or a partial resync would be cut
    * off.
    */
-  exceedsLimit(limit: OutputBufferLimit, backlogBytes: number, dateMs: number): boolean {
+  exceedsLimit(limit: OutputBufferLimit, backlogBytes: number, nowMs: number): boolean {
     const { behindBytes } = this;
-    return exceedsOutputLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, dateMs);
+    return exceedsOutputLimit(limit, behindBytes > backlogBytes ? behindBytes : 0, this, nowMs);
   }
 
   /** The share of its output limit that the replica has used up. */

@@ -144,7 +144,7 @@ export class FullSyncSender {
   private sent({ client }: RdbTransfer): void {
     const replica = this.replicas.get(client.id);
     if (replica === undefined) return;
-    this.replicas.rdbSent(replica, this.context.clock.elapsedMs());
+    this.replicas.rdbSent(replica, this.context.peerClock.elapsedMs());
     const { isRdbChannel, isRdbOnly } = replica.replconf;
     const name = this.nameOf(client);
     this.context.log.notice(
@@ -198,13 +198,13 @@ export class FullSyncSender {
    * replicas wait, and the log says so once.
    */
   fitsRdbVersion({ parts, version }: RdbContents, replicas: readonly Replica[]): boolean {
-    const { clock, config, keyspace, log } = this.context;
+    const { config, keyspace, log, peerClock } = this.context;
     if (version !== OLDER_RDB_VERSION || parts !== 'all') return true;
     // Only tools are left then, and they get the version that the data needs.
     if (rdbVersionFor(keyspace) > RDB_VERSION) return true;
     const database = keyspace.databases.find((one) => one.keysWithVolatileFields.size > 0);
     if (database === undefined) return true;
-    for (const { clientId } of this.replicas.syncRefused(replicas, clock.elapsedMs())) {
+    for (const { clientId } of this.replicas.syncRefused(replicas, peerClock.elapsedMs())) {
       const ref = database.keysWithVolatileFields.random(keyspace.random);
       const key = Buffer.from(keyspace.entries.key(ref)).toString('latin1');
       const shown = config.values.hideUserDataFromLog ? '' : ` '${key}'`;
@@ -218,7 +218,7 @@ export class FullSyncSender {
 
   /** Replicas whose socket has accepted nothing for `timeoutMs`: they would stall the snapshot for ever. */
   stuckReplicas(timeoutMs: number): readonly Replica[] {
-    const nowMs = this.context.clock.elapsedMs();
+    const nowMs = this.context.peerClock.elapsedMs();
     return [...this.transfers, ...this.fileTransfers]
       .filter(({ takenAtMs, unsentBytes }) => unsentBytes > 0 && nowMs - takenAtMs > timeoutMs)
       .flatMap(({ client }) => this.replicas.get(client.id) ?? []);

@@ -48,9 +48,9 @@ export class PsyncWaits {
   /** The RDB channel has closed: starts the grace period. */
   connectionEnded(client: number): void {
     if (!this.has(client)) return;
-    const { clock, log } = this.context;
+    const { log, peerClock } = this.context;
     const seconds = this.graceSeconds;
-    clock.after(seconds * 1000, () => {
+    peerClock.after(seconds * 1000, () => {
       if (!this.has(client)) return;
       log.notice(
         `Dual channel replication: Replica main channel failed to establish PSYNC within the grace period (${seconds} seconds). Freeing RDB client ${client}.`,

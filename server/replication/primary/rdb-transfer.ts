@@ -15,16 +15,16 @@ export class RdbTransfer {
   unsentBytes = 0;
   /** Whether `send` blocks the process until the socket has accepted everything: for `PauseAfterFork`. */
   blocks = false;
-  /** When the network last took something, on the scale of `Clock.elapsedMs`. */
+  /** When the network last took something, on the scale of `PeerClock`. */
   takenAtMs: number;
-  private readonly context: Pick<ServerContext, 'clock' | 'stats'>;
+  private readonly context: Pick<ServerContext, 'peerClock' | 'stats'>;
   /** Called each time the network has taken something, and when the connection is gone. */
   onSent: () => void = () => {};
 
-  constructor(client: Client, context: Pick<ServerContext, 'clock' | 'stats'>) {
+  constructor(client: Client, context: Pick<ServerContext, 'peerClock' | 'stats'>) {
     this.client = client;
     this.context = context;
-    this.takenAtMs = context.clock.elapsedMs();
+    this.takenAtMs = context.peerClock.elapsedMs();
   }
 
   get isOpen(): boolean {
@@ -35,13 +35,13 @@ export class RdbTransfer {
   send(bytes: Uint8Array): void {
     const { client } = this;
     if (client.closed || client.transport === null) return;
-    if (this.unsentBytes === 0) this.takenAtMs = this.context.clock.elapsedMs();
+    if (this.unsentBytes === 0) this.takenAtMs = this.context.peerClock.elapsedMs();
     this.unsentBytes += bytes.length;
     client.stats.netOutputBytes += bytes.length;
     this.context.stats.replicationOutputBytes += bytes.length;
     const done = () => {
       this.unsentBytes -= bytes.length;
-      this.takenAtMs = this.context.clock.elapsedMs();
+      this.takenAtMs = this.context.peerClock.elapsedMs();
       this.onSent();
     };
     const taken = this.blocks ? sendBlocking(client.transport, bytes) : 0;

@@ -101,7 +101,7 @@ export class PrimaryLink implements HandshakeHost {
   }
 
   private get nowMs(): number {
-    return this.context.clock.elapsedMs();
+    return this.context.peerClock.elapsedMs();
   }
 
   get settings(): ConfigValues {

@@ -5,10 +5,10 @@ import { startContext } from '../../helpers/context.js';
 
 t.test('ServerContext.refreshClock updates the time for keys after a slow script', async (t) => {
   const { context, clock } = startContext(t);
-  const startMs = context.dateMs;
+  const startMs = context.steadyMs;
   context.busy = BUSY_WITH_SCRIPT;
   await clock.advance(50);
-  t.equal(context.dateMs, startMs + 50, 'the date for clients advances during the script');
+  t.equal(context.steadyMs, startMs + 50, 'the time for clients advances during the script');
   context.busy = null;
   context.refreshClock();
   t.equal(context.clock.now(), startMs + 50);
