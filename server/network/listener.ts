@@ -11,7 +11,6 @@ import { blockThread } from '../../datatypes/event-loop.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import { systemError } from '../context/listen.js';
-import { handleOf } from '../context/sockets.js';
 import { backlogOf } from './bind-addresses.js';
 import { Connections, type ConnectionsParts } from './connections.js';
 
@@ -192,18 +191,9 @@ export class Listener {
     const tcp = this.tcp.splice(0);
     void this.threads?.listen();
     this.connections.closeHandshakes();
-    // Node would wait here until the last client with TLS is gone.
-    for (const { server } of tcp.filter(({ isSecure }) => isSecure)) server.close();
-    const plain = tcp.filter(({ isSecure }) => !isSecure).map(({ server }) => server);
-    const others = [...plain, ...this.unix.splice(0)];
-    await Promise.all(others.map(stopListening));
+    // Every runtime frees the address immediately. The callback of `close` would wait for the last client.
+    for (const server of [...tcp.map((one) => one.server), ...this.unix.splice(0)]) server.close();
   }
-}
-
-/** Node's own handles close synchronously, whereas its callback would wait for the last client. */
-async function stopListening(server: net.Server): Promise<void> {
-  if (handleOf(server) !== null) server.close();
-  else await new Promise((resolve) => server.close(resolve));
 }
 
 function portOf({ server, port }: ListeningSocket): number {
