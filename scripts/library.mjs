@@ -55,6 +55,9 @@ const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !pro
 /** For the files that all test files of a thread share. */
 const COPY_BUILT_INS = "require = require('./built-ins.cjs').withoutTestDoubles(require);\n";
 
+/** As `writeModules` and esbuild name an export for Node. */
+const EXPORTED_NAME = /(?<=^exports\.|^0 && \(module\.exports = \{\n(?: {2}\w+,\n)* {2})\w+/gm;
+
 const write = (name, text) => writeFileSync(`${FOLDER}/${name}`, text);
 /** The name of a module's small file in dist/package. */
 const fileOf = (source) => (source === INDEX ? 'index' : source.replaceAll('/', '.'));
@@ -115,7 +118,7 @@ export async function bundleLibrary() {
   preferBuiltinModules('module.cjs');
   writeModules(core.files, modules);
   wrapDropIns();
-  writeReexports();
+  await writeReexports();
   const inputs = [...entries, ...loaders].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
   writeStamp(FOLDER, [...inputs, ...sources, ...tools]);
@@ -232,13 +235,25 @@ const ioredis = ${LOADER}.isEmbedded() ? namedClient('${name}', require('${name}
 }
 
 /** Writes the ES module and the types of each entry point. */
-function writeReexports() {
+async function writeReexports() {
+  const ofClient = Object.keys(await import('ioredis')).filter((name) =>
+    /^(?!default)[a-z]+$/i.test(name),
+  );
   for (const [name, source] of Object.entries(ENTRIES)) {
     // ioredis is not imported by name: where a runner has put the drop-in in its place, that would lead back here.
     const from = (path) =>
       `export * from '${path}';\n${name in DROP_INS ? `export { Redis as default } from '${path}';\n` : ''}`;
     write(`${name}.d.mts`, from(`../types/${source}.js`));
     write(`${name}.d.cts`, from(`../types/${source}.js`));
-    if (name !== 'vitest') write(`${name}.mjs`, from(`./${name}.cjs`));
+    if (name === 'vitest') continue;
+    // Through `export *` alone, the names of a CommonJS file do not reach another chunk of a user's bundle.
+    const path = `./${name}.cjs`;
+    const own = readFileSync(`${FOLDER}/${path}`, 'utf8').match(EXPORTED_NAME);
+    if (name in DROP_INS) {
+      // The installed client may have more or fewer names, and a missing one must not fail the import.
+      const names = new Set([...own, ...ofClient, ...(name === 'iovalkey' ? ['Valkey'] : [])]);
+      const listed = `import * as all from '${path}';\nexport const { ${[...names].join(', ')} } = all;\n`;
+      write(`${name}.mjs`, listed + from(path));
+    } else write(`${name}.mjs`, `export { ${own.join(', ')} } from '${path}';\n`);
   }
 }

@@ -91,6 +91,33 @@ for (const [name, tool] of Object.entries(TOOLS)) {
   });
 }
 
+const SPLITTING = {
+  ...TOOLS,
+  esbuild: {
+    // ioredis itself needs a `require`.
+    command: `${ESBUILD} --format=esm --splitting --outdir=out --out-extension:.js=.mjs --banner:js="const require = process.getBuiltinModule('module').createRequire(import.meta.url);"`,
+  },
+  'bun build': { command: `${BUN} --target=node --splitting --outdir=out`, skip: NO_BUN },
+};
+
+for (const name of ['esbuild', 'webpack', 'webpack, ES module', 'Vite', 'bun build']) {
+  t.test(`lazy imports have all names: ${name}`, { skip: SPLITTING[name].skip }, async (t) => {
+    // The project may have a newer ioredis, with names that the build did not know.
+    const expected = run(ROOT, process.execPath, 'tests/fixtures/bundled/lazy.mjs');
+    t.match(expected, /createServer:function.*defineModule:function.*Pipeline:function/s);
+    t.notMatch(build(SPLITTING[name], 'lazy.mjs'), /warn/i);
+    const cwd = deployed(t);
+    const [entry] = readdirSync(join(cwd, 'out')).filter((one) => /^(lazy|main)\./.test(one));
+    const type = name === 'webpack' ? 'commonjs' : 'module';
+    writeFileSync(join(cwd, 'out/package.json'), JSON.stringify({ type }));
+    const found = run(cwd, process.execPath, join('out', entry)).split('\n');
+    t.strictSame(
+      expected.split('\n').filter((line) => !found.includes(line)),
+      [],
+    );
+  });
+}
+
 t.test('before Node 20.16, only an ES module without `require` needs a setting', async (t) => {
   const older = ['--import', 'data:text/javascript,delete process.getBuiltinModule'];
   build(TOOLS.esbuild, 'main.mjs');

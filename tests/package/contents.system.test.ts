@@ -31,6 +31,28 @@ t.test('Its peers are the packages that it loads', async (t) => {
   t.strictSame([...new Set(loaded)].sort(), declared.sort());
 });
 
+t.test('Each ES module lists the names that Node finds in its CommonJS file', async (t) => {
+  const project = join(installed, '../..');
+  // Only the names matter, so no entry point runs, and none needs its peer.
+  const program = `require('module')._extensions['.cjs'] = () => {};
+    const entry = (file) => import('./node_modules/valkey-ts/dist/package/' + file).then(Object.keys);
+    Promise.all(process.argv.slice(1).map(entry)).then((all) => console.log(JSON.stringify(all)));`;
+  const own = (names: string[]) =>
+    names.filter((name) => !/^(default|__esModule|module\.exports)$/.test(name)).sort();
+  // vitest's ES module is no wrapper, and iovalkey is not installed here.
+  const entries = files.flatMap(
+    (file) => /package\/(?!vitest|iovalkey)(.*)\.mjs$/.exec(file)?.[1] ?? [],
+  );
+  const paths = entries.flatMap((name) => [`${name}.mjs`, `${name}.cjs`]);
+  const found = JSON.parse(run(project, process.execPath, '-e', program, ...paths));
+  t.equal(entries.length, 8);
+  for (const [i, name] of entries.entries()) {
+    const [imported, required] = found.slice(2 * i).map(own);
+    const listed = /\{ (.*) \}/.exec(textOf(`dist/package/${name}.mjs`))?.[1].split(', ');
+    t.strictSame([imported, listed?.sort()], [required, required], name);
+  }
+});
+
 t.test('Its types do not have the engine', async (t) => {
   const types = files.filter((file) => file.endsWith('.d.ts'));
   t.ok(types.includes('dist/types/server/index.d.ts'));
