@@ -78,8 +78,8 @@ function similarEntry(isCluster: boolean): DescribedServer | undefined {
   }
 }
 
-/** Once for a run of `exec`, or else for the thread, whose test files may each have a realm. */
-function warnOnce(text: string): void {
+/** Once for a run of `exec`, or else for the thread, whose test files may each have a realm. @internal */
+export function warnOnce(text: string): void {
   const printed: Set<string> = runInThisContext(
     "globalThis[Symbol.for('valkey-ts warnings')] ??= new Set()",
   );

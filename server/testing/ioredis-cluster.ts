@@ -13,7 +13,7 @@ import {
 import { nextTick } from '../../datatypes/event-loop.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
 import { DEFAULT_PORT } from '../redirect/address.js';
-import { rejectMockOptions } from './ioredis-mock.js';
+import { warnOfMockOptions } from './ioredis-mock.js';
 import { isOwnHost, routeToNode, waitForCluster } from './server-in-use.js';
 
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
@@ -24,7 +24,7 @@ type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
  */
 export const Cluster = class extends IORedisCluster {
   constructor(startupNodes: ClusterNode[], options: ClusterOptions = {}) {
-    [options.redisOptions, startupNodes].flat().forEach(rejectMockOptions);
+    [options, options.redisOptions, startupNodes].flat().forEach(warnOfMockOptions);
     const redisOptions = { ...options.redisOptions, Connector: NodeConnector };
     const all = { dnsLookup: lookUp, ...options, redisOptions };
     super(startupNodes, all as object);

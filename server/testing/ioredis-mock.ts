@@ -7,6 +7,7 @@ import {
   stream,
 } from '../in-process/plain-values.js';
 import type { ValkeyServer } from '../index.js';
+import { warnOnce } from './described-servers.js';
 
 type MockText = PlainText | boolean | Date | null | undefined;
 type MockEntry = readonly [id: string, fieldsAndValues: readonly MockText[]];
@@ -94,14 +95,13 @@ export function enableEvents(server: Pick<ValkeyServer, 'engine'>, letters: stri
   if (setting.text !== config.text(EVENTS)) config.merge([[EVENTS, setting]]);
 }
 
-/** A `Cluster` may lead to real servers, which it must not change. @throws {TypeError} @internal */
-export function rejectMockOptions(options: unknown): void {
+/** A `Cluster` may lead to real servers, which it must not change. @internal */
+export function warnOfMockOptions(options: unknown): void {
   const { data, notifyKeyspaceEvents } = Object(options);
-  const reject = (name: string, instead: string) => {
-    throw new TypeError(
-      `Cannot make a Cluster with ioredis-mock's option ${name}. Pass ${instead} to useCluster or createCluster`,
+  const warn = (name: string, instead: string) =>
+    warnOnce(
+      `a Cluster ignores ioredis-mock's option ${name}. Pass ${instead} to useCluster or createCluster`,
     );
-  };
-  if (Object.keys(data ?? {}).length > 0) reject('data', '{ data }');
-  if (notifyKeyspaceEvents) reject('notifyKeyspaceEvents', `{ config: { '${EVENTS}': ... } }`);
+  if (Object.keys(data ?? {}).length > 0) warn('data', '{ data }');
+  if (notifyKeyspaceEvents) warn('notifyKeyspaceEvents', `{ config: { '${EVENTS}': ... } }`);
 }

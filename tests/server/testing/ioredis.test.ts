@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mock } from 'node:test';
 import { Redis as IORedis, type RedisOptions } from 'ioredis';
 import t, { type Test } from 'tap';
-import { createServer } from 'valkey-ts';
+import { createCluster, createServer } from 'valkey-ts';
 import { Cluster, Redis, setServer, unsetServer } from 'valkey-ts/ioredis';
 import { kept, startServer } from '../../helpers/library.js';
 
@@ -109,8 +109,30 @@ t.test('notifyKeyspaceEvents adds to the setting, also after a reset', async (t)
   t.equal((await server.call('CONFIG', 'GET', 'notify-keyspace-events'))[1], 'gxKE');
   t.strictSame(await heard, ['__keyspace@0__:k', 'del']);
   t.throws(() => new Redis({ notifyKeyspaceEvents: 'yes' }), /letters of notify-keyspace-events/);
-  for (const redisOptions of [{ data: { k: 1 } }, { notifyKeyspaceEvents: 'gK' }])
-    t.throws(() => new Cluster([], { lazyConnect: true, redisOptions }), /to useCluster/);
+});
+
+t.test("a Cluster serves despite ioredis-mock's options, and warns once of each", async (t) => {
+  const servers = await createCluster({ shards: 1 });
+  t.teardown(() => servers.close());
+  const node = { host: '127.0.0.1', port: servers.nodes[0].port };
+  const written = t.capture(process.stderr, 'write');
+  for (const given of [{ data: { k: 1 } }, { notifyKeyspaceEvents: 'gK' }]) {
+    const forms = [
+      [[node], { redisOptions: given }],
+      [[{ ...node, ...given }], {}],
+      [[node], given],
+    ];
+    for (const [nodes, options] of forms) {
+      globalThis[Symbol.for('valkey-ts warnings')]?.clear();
+      for (const cluster of [new Cluster(nodes, options), new Cluster(nodes, options)]) {
+        t.equal(await cluster.get('k'), null);
+        cluster.disconnect();
+      }
+      const [line, ...others] = written().map(({ args }) => args[0]);
+      t.match(line, new RegExp(`ignores .* ${Object.keys(given)}\\. Pass .* to useCluster`));
+      t.strictSame(others, []);
+    }
+  }
 });
 
 t.test('clients of one address share data, clients of different addresses do not', async (t) => {
