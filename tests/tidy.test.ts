@@ -482,6 +482,7 @@ const FILE_USERS = {
   ],
   'checks of arguments, and files that a server never writes': [
     'server/config/parameters/composite.ts',
+    'server/config/path-glob.ts',
     'server/program/exec/missing-programs.ts',
     'server/program/exec/split-arguments.ts',
     'server/program/switches.ts',

@@ -144,9 +144,10 @@ export function loadConfiguration(
   const commandLine = readCommandLine(args);
   const { file, stdin, lines } = commandLine;
   if (file !== undefined) config.file = resolve(config.path('dir'), fromByteString(file));
-  const files = file === undefined ? [] : readFiles(file, config.path('dir'), sources.texts);
-  const input = stdin ? cleanText(Buffer.from(sources.readStdin(), 'latin1')) : '';
   const loader = new Loader(config, sources);
+  const files =
+    file === undefined ? [] : readFiles(file, config.path('dir'), loader.warnings, sources.texts);
+  const input = stdin ? cleanText(Buffer.from(sources.readStdin(), 'latin1')) : '';
   for (const source of files) loader.load(source);
   // As in Valkey, these lines are numbered as if they followed the file's.
   const linesBefore = files.reduce((sum, { text }) => sum + text.split('\n').length - 1, 0);
@@ -187,7 +188,12 @@ export function fatalText(version: string, reason: string): string {
 }
 
 /** Reads all files that match a name or glob pattern. Relative names start at `folder`. */
-function readFiles(pattern: string, folder: string, texts?: ConfigTexts): Source[] {
+function readFiles(
+  pattern: string,
+  folder: string,
+  warnings: string[],
+  texts?: ConfigTexts,
+): Source[] {
   const name = fromByteString(pattern);
   const attempt = <T>(what: string, read: () => T): T => {
     try {
@@ -197,8 +203,12 @@ function readFiles(pattern: string, folder: string, texts?: ConfigTexts): Source
       throw new UnreadableConfigFile(`Fatal error, can't open config file '${what}': ${reason}`);
     }
   };
+  const skip = (directory: string, error: unknown) =>
+    warnings.push(
+      `Skipping '${directory}' in the config file pattern '${name}': ${systemErrorText(error)}`,
+    );
   const isPattern = /[*?[]/.test(pattern);
-  const names = isPattern ? attempt(name, () => expandGlob(resolve(folder, name))) : [name];
+  const names = isPattern ? attempt(name, () => expandGlob(resolve(folder, name), skip)) : [name];
   return names.map((one) => {
     const path = resolve(folder, one);
     const text = texts?.get(path) ?? attempt(one, () => readTextFile(path));
@@ -438,7 +448,7 @@ class Loader {
   private include(pattern: string): string | undefined {
     if (this.includeDepth === MAX_INCLUDE_DEPTH) return 'Too many files include one another';
     this.includeDepth++;
-    const files = readFiles(pattern, this.config.path('dir'), this.sources.texts);
+    const files = readFiles(pattern, this.config.path('dir'), this.warnings, this.sources.texts);
     for (const source of files) this.load(source);
     this.includeDepth--;
     return undefined;

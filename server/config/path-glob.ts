@@ -1,7 +1,7 @@
 /** Finds files by pattern, like a shell: `*`, `?` and `[…]` match within one part of a path. */
 
-import { join, parse, sep } from 'node:path';
-import { SystemDisk } from '../../persistence/system-disk.js';
+import { lstatSync, readdirSync } from 'node:fs';
+import { dirname, join, parse, sep } from 'node:path';
 import { codeOf } from '../../protocol/thrown.js';
 
 /** Tests names against one part of a path, such as `*.conf`. Wildcards do not match a leading dot. */
@@ -15,18 +15,28 @@ function partMatcher(part: string): (name: string) => boolean {
   return (name) => whole.test(name) && (part.startsWith('.') || !name.startsWith('.'));
 }
 
-function entriesOf(folder: string): string[] {
-  try {
-    return new SystemDisk().list(folder === '' ? '.' : folder).sort();
-  } catch (error) {
-    // An earlier wildcard may have matched a file.
-    if (codeOf(error) === 'ENOTDIR') return [];
-    throw error;
-  }
-}
-
-/** The paths that match a normalized pattern, sorted; empty when there are none. @throws {Error} The system's error. */
-export function expandGlob(pattern: string): string[] {
+/**
+ * The paths that match an absolute, normalized pattern, sorted; empty when there are none.
+ *
+ * @param onForbidden - Called for each directory that is skipped because of its permissions.
+ * @throws {Error} Any other error of the system.
+ */
+export function expandGlob(
+  pattern: string,
+  onForbidden: (directory: string, error: unknown) => void,
+): string[] {
+  const lookInto = <T>(directory: string, read: () => T): T | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === 'EACCES' || code === 'EPERM') onForbidden(directory, error);
+      // An earlier wildcard may have matched a file, or a directory without the rest of the path.
+      else if (code !== 'ENOTDIR' && code !== 'ENOENT') throw error;
+      return undefined;
+    }
+  };
+  const entriesOf = (directory: string) => lookInto(directory, () => readdirSync(directory).sort());
   const { root } = parse(pattern);
   let found = [root];
   for (const part of pattern
@@ -36,9 +46,13 @@ export function expandGlob(pattern: string): string[] {
     const matches = partMatcher(part);
     const isPattern = /[*?[]/.test(part);
     found = found.flatMap((folder) => {
-      const names = isPattern ? entriesOf(folder).filter(matches) : [part];
+      const names = isPattern ? (entriesOf(folder) ?? []).filter(matches) : [part];
       return names.map((name) => join(folder, name));
     });
   }
-  return found;
+  return found.filter((path) => {
+    // A link is not followed: if its file cannot be read, that is an error.
+    const stats = lookInto(dirname(path), () => lstatSync(path));
+    return stats?.isDirectory() ? entriesOf(path) : stats;
+  });
 }

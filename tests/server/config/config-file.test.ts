@@ -2,6 +2,7 @@ import {
   chmodSync,
   existsSync,
   lstatSync,
+  mkdirSync,
   readFileSync,
   statSync,
   symlinkSync,
@@ -16,6 +17,7 @@ import { loadConfiguration } from '../../../server/config/file.js';
 import { splitWords } from '../../../server/config/parameters/quoting.js';
 import { rewriteConfigFile, rewrittenText } from '../../../server/config/rewrite.js';
 import { needsPosix } from '../../helpers/platform.js';
+import { temporaryFolder } from '../../helpers/program.js';
 import { fc } from '../../helpers/properties.js';
 
 const SOURCES = { version: '9.1.2', readStdin: () => '' };
@@ -102,6 +104,42 @@ t.test('include loads a file, or all files that match a glob pattern', async (t)
   });
   writeFileSync(`${directory}/circle.conf`, `include ${directory}/circle.conf`);
   t.throws(() => load(`include ${directory}/circle.conf`), /Too many files include one another/);
+});
+
+t.test('a pattern skips forbidden directories', needsPosix('permission bits'), async (t) => {
+  const directory = temporaryFolder(t);
+  const [forbidden, file] = [join(directory, 'lost+found'), join(directory, 'site/a.conf')];
+  for (const name of ['site', 'empty']) mkdirSync(join(directory, name));
+  mkdirSync(forbidden, 0);
+  writeFileSync(file, 'hz 20');
+  writeFileSync(join(directory, 'last'), 'hz 20');
+  chmodSync(directory, 0o755);
+  const load = (...args: string[]) => {
+    const config = new Config(directory);
+    // Permissions do not apply to root.
+    const isRoot = process.geteuid() === 0;
+    if (isRoot) process.seteuid(65_534);
+    try {
+      const { warnings } = loadConfiguration(config, args, SOURCES);
+      return [config.values.hz, ...warnings];
+    } finally {
+      if (isRoot) process.seteuid(0);
+    }
+  };
+  for (const pattern of ['*/*.conf', '*/a.conf', 'l*']) {
+    const warning = `Skipping '${forbidden}' in the config file pattern '${pattern}': Permission denied`;
+    t.strictSame(load('--include', pattern), [20, warning]);
+    t.strictSame(load(pattern), [20, warning], 'as the main file');
+  }
+  t.matchStrict(load('--include', 'lost+found/*.conf'), [10, /^Skipping/]);
+  t.throws(() => load('--include', 'lost+found/a.conf'), /can't open .*: Permission denied/);
+  chmodSync(file, 0);
+  t.throws(() => load('--include', '*/*.conf'), /can't open .*a\.conf': Permission denied/);
+  symlinkSync('missing', join(directory, 'empty/a.conf'));
+  t.throws(() => load('--include', 'e*/a.conf'), /can't open .*: No such file/);
+  symlinkSync('loop', join(directory, 'loop'));
+  t.throws(() => load('--include', '*/*.none'), /can't open .*: Too many .*symbolic links/);
+  chmodSync(forbidden, 0o700);
 });
 
 t.test('loadConfiguration returns the lines for users, commands and modules', async (t) => {
