@@ -289,6 +289,9 @@ export interface RestToken {
   readonly user: string;
 }
 
+/** A valid token or user. @internal */
+export const REST_WORD = /^[!#-&(-[\]-~]+$/;
+
 /** Tokens, each followed by its user. The last may go without, and is then that of `default`. */
 export function restTokens(): Parameter<readonly RestToken[]> {
   const line = ({ token, user }: RestToken) => `${token} ${user}`;
@@ -299,7 +302,7 @@ export function restTokens(): Parameter<readonly RestToken[]> {
     sensitive: true,
     read(given) {
       const words = withoutEmptyText(given);
-      if (words.some((word) => !/^[!#-&(-[\]-~]+$/.test(word))) {
+      if (words.some((word) => !REST_WORD.test(word))) {
         throw new InvalidSetting(
           'tokens and users must be printable ASCII without quotes and backslashes',
         );

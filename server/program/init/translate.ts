@@ -8,6 +8,7 @@ import { entriesOf, type ServerEntry } from './entries.js';
 import { isFile } from './files.js';
 import { nodesOf } from './nodes.js';
 import { publishedBy } from './ports.js';
+import { addRestProxies, isRestProxy, restTokensIn } from './rest-proxy.js';
 import type { ComposeService } from './service.js';
 import { groupsOf, type NodeGroup } from './topology.js';
 import { type OutsideValue, readEnvFile, UNKNOWN } from './variables.js';
@@ -38,19 +39,21 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     .sort((a, b) => rank(a) - rank(b));
   const byMode = new Map(services.map((service) => [`service:${service.name}`, service]));
   const containers = services.map((service) => new ServiceContainer(service));
-  const nodes = containers.flatMap((one) =>
-    nodesOf(one, byMode.get(one.service.text('network_mode')) ?? one.service),
-  );
-  const servers = new Set(nodes.map(({ service }) => service));
+  const networkOf = ({ service }: ServiceContainer) =>
+    byMode.get(service.text('network_mode')) ?? service;
+  const proxies = containers.filter(isRestProxy);
+  const nodes = containers.flatMap((one) => (isRestProxy(one) ? [] : nodesOf(one, networkOf(one))));
+  const servers = new Set([...nodes, ...proxies].map(({ service }) => service));
   const published = new Set([
     ...services.flatMap(publishedBy),
     ...nodes.flatMap(({ local }) => local),
   ]);
   const entries = await entriesOf(groupsOf(nodes, containers), published);
+  addRestProxies(proxies, networkOf, entries, published);
   const hidden = hiddenEnvFile(project.cwd, [...entries.values()]);
   for (const service of servers) {
     const { missing, name, notes } = service;
-    if (missing.size > 0)
+    if (missing.size > 0 && nodes.some((node) => node.service === service))
       throw new Error(
         `The service ${name} requires ${[...missing].join(', ')}. Set it in .env or in the environment`,
       );
@@ -74,7 +77,7 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
         : []),
     ],
     passwordOrigins: [
-      ...new Set([...entries].flatMap(([group, entry]) => passwordOrigins(group, entry))),
+      ...new Set([...entries].flatMap(([group, entry]) => passwordOrigins(group, entry, proxies))),
     ],
   };
 }
@@ -118,6 +121,7 @@ function summaryOf(group: NodeGroup, entry: ServerEntry): string {
     group.primary && `replica of ${group.primary.nodes[0].service.name}`,
     modules.length > 0 && `modules: ${modules.join(', ')}`,
     config.requirepass && 'requires a password',
+    config['http-port'] && `REST API only at http://localhost:${config['http-port']}`,
   ];
   const names = servicesOf(group).map(({ name }) => name);
   return `${names.join(', ')}: ${facts.filter(Boolean).join('; ')}`;
@@ -139,20 +143,25 @@ function notesOf(
   return [...names].map(([note, services]) => `${services.join(', ')}: ${note}`);
 }
 
-function passwordOrigins(group: NodeGroup, { config, sentinel, users }: ServerEntry): string[] {
+function passwordOrigins(
+  group: NodeGroup,
+  { config, sentinel, users }: ServerEntry,
+  proxies: readonly ServiceContainer[],
+): string[] {
   const ofUsers = Object.values(users).flatMap((rules) => rules.match(/(?<=>)\S+/g) ?? []);
   const passwords = [
     config.requirepass,
     config.primaryauth,
     sentinel?.config.requirepass,
     ...ofUsers,
+    ...restTokensIn(config),
   ];
   const isSource = (value: string) =>
     passwords.some(
       (one) =>
         one && (value.includes(one) || (value.length >= MIN_PASSWORD_PART && one.includes(value))),
     );
-  return servicesOf(group)
+  return [...servicesOf(group), ...proxies.map(({ service }) => service)]
     .flatMap(({ outsideValues }) => [...outsideValues])
     .filter(({ value }) => isSource(value))
     .map(({ origin }) => origin);

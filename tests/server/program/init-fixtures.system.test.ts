@@ -70,4 +70,5 @@ else FIXTURE_CHECKS.push(reachAsWithoutFile);
 
 await import('./init-compose.test.js');
 await import('./init-images.test.js');
+await import('./init-rest.test.js');
 await import('./init.test.js');

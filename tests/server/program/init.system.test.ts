@@ -10,7 +10,7 @@ const INIT = [...VALKEY_TS, 'init'];
 const FILE = 'valkey-ts.config.json';
 
 t.test('exec serves what init has written', async (t) => {
-  const port = await freePorts(7);
+  const port = await freePorts(8);
   const redis = (offset: number, command: string, target = 6379) => ({
     image: 'redis:7',
     command,
@@ -22,6 +22,11 @@ t.test('exec serves what init has written', async (t) => {
     main: redis(2, 'redis-server'),
     watch: redis(3, '--sentinel monitor shop main 6379 1', 26379),
     cluster: { image: 'grokzen/redis-cluster', ports: [`${port + 4}-${port + 6}:7000-7002`] },
+    rest: {
+      image: 'hiett/serverless-redis-http',
+      ports: [`${port + 7}:80`],
+      environment: ['SRH_MODE=env', 'SRH_TOKEN=token', 'SRH_CONNECTION_STRING=redis://:$PW@locked'],
+    },
   };
   const { run } = project(t, {
     'docker-compose.yml': { services },
@@ -40,13 +45,16 @@ t.test('exec serves what init has written', async (t) => {
     [port + 4, 'GET', 'foo'],
   ];
   const script = `Promise.all(${JSON.stringify(requests)}.map((one) => require('./ask.cjs').ask(...one)))
-    .then((replies) => console.log(replies.join('\\n')))`;
+    .then((replies) => console.log(replies.join('\\n')))
+    .then(() => fetch('http://localhost:${port + 7}/set/k/v?_token=token'))
+    .then((response) => response.text()).then(console.log)`;
   const served = await run([...VALKEY_TS, 'exec', '--', process.execPath, '-e', script]);
   t.strictSame(served.stdout.trim().split('\n'), [
     '+OK',
     "-READONLY You can't write against a read only replica.",
     `${port + 2}`,
     `-MOVED 12182 127.0.0.1:${port + 6}`,
+    '{"result":"OK"}',
   ]);
 });
 
