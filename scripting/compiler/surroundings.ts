@@ -5,6 +5,7 @@
  * which is here in its simplest form: strings are JavaScript strings with one character per byte, and a table is a
  * `Map`.
  */
+import { power } from '../machine/operators.js';
 
 /** A name or string of the source. Within a chunk, equal texts are the same object. */
 export class ParserString {
@@ -96,7 +97,7 @@ function fold(operation: number, left: number, right: number): number {
     case 3:
       return left - Math.floor(left / right) * right;
     case 4:
-      return left ** right;
+      return power(left, right);
     case 5:
       return left / right;
     default:

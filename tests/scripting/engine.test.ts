@@ -280,3 +280,16 @@ slowTest(
     t.ok(compared > 400, `${compared} programs`);
   },
 );
+
+t.test('powers of ten are exact, as constants, at runtime and in math.pow', async (t) => {
+  const script = `
+    local wrong = (10^-4 == 0.0001 and 10^-5 == 0.00001 and (-10)^-5 == -0.00001) and '' or 'folded'
+    for i = -330, 330 do
+      local exact = tonumber('1e' .. i)
+      if 10^i ~= exact or math.pow(10, i) ~= exact or (-10)^i ~= exact * (-1)^i then wrong = wrong .. ' ' .. i end
+    end
+    return wrong`;
+  const engine = protectedEngine();
+  engine.start(engine.compile(script, 'user_script'), []);
+  t.equal(engine.result, '');
+});
