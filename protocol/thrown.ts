@@ -4,7 +4,17 @@
  * Test environments such as jsdom have built-in classes of their own, so errors that Node throws are not instances of
  * their `Error`.
  */
+import os from 'node:os';
 import { types } from 'node:util';
+
+/** Node has no constants for these. */
+const LINUX_ERRORS = {
+  EUCLEAN: 117,
+  EREMOTEIO: 121,
+  ENOMEDIUM: 123,
+  ENOKEY: 126,
+  EKEYEXPIRED: 127,
+};
 
 export function isError(thrown: unknown): thrown is Error {
   return types.isNativeError(thrown);
@@ -12,7 +22,12 @@ export function isError(thrown: unknown): thrown is Error {
 
 /** The `code` of an error that Node threw, e.g. `ENOENT`; empty for other errors. */
 export function codeOf(thrown: unknown): string {
-  return isError(thrown) && 'code' in thrown ? String(thrown.code) : '';
+  if (!isError(thrown) || !('code' in thrown)) return '';
+  const code = String(thrown.code);
+  if (!/^unknown/i.test(code) || !('errno' in thrown)) return code;
+  // libuv has no name for some errors of disks, such as EDQUOT.
+  const known = { ...os.constants.errno, ...(process.platform === 'linux' && LINUX_ERRORS) };
+  return Object.entries(known).find(([, number]) => -number === thrown.errno)?.[0] ?? code;
 }
 
 /** The stack trace of an error, for the log. */
