@@ -26,11 +26,17 @@ export function removeStaleFiles({ config, disk, log }: ServerContext): void {
   for (const dir of new Set([config.path('dir'), ...others])) removeStaleFilesIn(dir, disk, log);
 }
 
-export function removeStaleFilesIn(dir: string, disk: Disk, log: LogWriter): void {
+/** @param isUnused - Whether it is known that no server uses `dir`. A file's process ID may have gone to another process. */
+export function removeStaleFilesIn(
+  dir: string,
+  disk: Disk,
+  log: Pick<LogWriter, 'notice'>,
+  isUnused = false,
+): void {
   try {
     for (const name of disk.list(dir)) {
       const pid = TEMPORARY.exec(name)?.[1];
-      if (pid === undefined || isInUse(disk, join(dir, name), Number(pid))) continue;
+      if (pid === undefined || (!isUnused && isInUse(disk, join(dir, name), Number(pid)))) continue;
       log.notice(`Removing the temporary file ${name} of a process that has ended`);
       disk.discard(join(dir, name));
     }

@@ -21,6 +21,7 @@ import {
   type StreamName,
   standardOutput,
 } from '../../log/standard-output.js';
+import { removeStaleFilesIn } from '../../persistence/stale-files.js';
 import { useContainerDefaults } from '../container.js';
 import { daemonize, runsInBackground } from '../daemonize.js';
 import { HealthSocket } from '../health-socket.js';
@@ -125,6 +126,9 @@ async function supervise(start: Start): Promise<void> {
   const holder = readDisk((disk) => new FileLock(disk).take(dir, 'shard-*'));
   if (holder !== null) throw new ShardsRefused(`${holder} runs a cluster in ${dir} already`);
   const target = await prepareFolders(start);
+  // No node runs: `prepareFolders` has checked their locks.
+  for (const { folder } of plans)
+    readDisk((disk) => removeStaleFilesIn(folder, disk, output, true));
   keepPidFile(config.values, output);
   nameProcess(config, [PROGRAM_NAME, ...args].join(' '));
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));
