@@ -2,6 +2,7 @@
 /** The program `valkey-ts`. */
 
 import { Socket } from 'node:net';
+import { unsupportedByteOrder } from './context/byte-order.js';
 import { NAME_ARGUMENTS, PROGRAM_NAME } from './context/own-files.js';
 import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
@@ -38,6 +39,11 @@ async function main(given: readonly string[]): Promise<void> {
   const forClient = cliArguments(PROGRAM_NAME, args);
   if (forClient !== undefined) return (await import('./program/cli/cli.js')).cli(forClient);
   if (isSwitch(args)) return (await import('./program/usage.js')).answerSwitch(args);
+  const unsupported = unsupportedByteOrder();
+  if (unsupported !== undefined) {
+    process.stderr.write(`${unsupported}\n`);
+    process.exit(1);
+  }
   if (isExec(args)) return (await import('./program/exec/exec.js')).exec(args.slice(1));
   const launch = await readLaunch();
   const outcome = hasShards(args)

@@ -452,7 +452,7 @@ const FILE_USERS = {
   'the operating system: /proc, /etc, sockets and locks': [
     'persistence/file-lock.ts',
     'server/config/parameters/cgroup.ts',
-    'server/config/startup-checks.ts',
+    'datatypes/process-limits.ts',
     'server/context/sockets.ts',
     'server/metrics/thread-time.ts',
     'server/network/listener.ts',

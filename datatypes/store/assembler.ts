@@ -8,6 +8,7 @@
  * Example: `apply(int32.add, get(0), constant(1))` pushes local 0 plus 1 on the stack.
  * Source: the WebAssembly specification, release 2.0, chapter 5 ("Binary Format").
  */
+import { processLimit } from '../process-limits.js';
 
 /** Encoded instructions: bytes, in lists of any depth. They are put in a row only once, as that takes a while. */
 export type WasmCode = readonly (number | WasmCode)[];
@@ -40,7 +41,6 @@ type Exports = Readonly<Record<string, unknown>>;
 
 /** The types of Node do not declare this. */
 declare const WebAssembly: {
-  readonly Memory: new (size: { initial: number }) => object;
   readonly Module: new (bytes: Uint8Array) => object;
   readonly Instance: new (module: object) => { readonly exports: Exports };
 };
@@ -226,27 +226,29 @@ function codeOf({ locals, body }: WasmFunction): WasmCode {
   return sized([declared, body(), END]);
 }
 
-/**
- * Whether the system has refused a memory. V8 reserves 8 to 10 GB of addresses for each, which `ulimit -v`
- * may not allow, and collects garbage several times before it gives up. The limit is the process's, so this is too.
- */
-let isMemoryRefused = false;
+/** Why this process does without WebAssembly; empty while it does not. A failure takes long, so there is no second attempt. */
+let refusal = '';
+let onRefusal: (reason: string) => void = () => {};
 
-function unlessRefused<T>(make: () => T): T | null {
-  // `node --jitless` has no WebAssembly.
-  if (typeof WebAssembly === 'undefined' || isMemoryRefused) return null;
-  try {
-    return make();
-  } catch (error) {
-    if ((error as Error).name !== 'RangeError') throw error;
-    isMemoryRefused = true;
-    return null;
-  }
+function refuse(reason: string): null {
+  refusal = reason;
+  onRefusal(reason);
+  return null;
 }
 
-/** Whether this process can run WebAssembly. */
-export function hasWebAssembly(): boolean {
-  return unlessRefused(() => new WebAssembly.Memory({ initial: 1 })) !== null;
+/** Whether WebAssembly is worth an attempt. */
+function hasWebAssembly(): boolean {
+  if (refusal !== '') return false;
+  if (typeof WebAssembly === 'undefined') refuse('turned off in Node');
+  // V8 reserves 8 to 10 GB for each instance while it can, so a higher limit could leave less for the data than a lower one.
+  else if (processLimit('address space') < Infinity) refuse("'ulimit -v' is kept for the data");
+  return refusal === '';
+}
+
+/** Calls `listener` once, as soon as it is known that this process does without WebAssembly. @internal */
+export function whenWithoutWebAssembly(listener: (reason: string) => void): void {
+  if (hasWebAssembly()) onRefusal = listener;
+  else listener(refusal);
 }
 
 /**
@@ -254,10 +256,14 @@ export function hasWebAssembly(): boolean {
  * if this process cannot run WebAssembly: every caller has the same loops in JavaScript.
  */
 export function assemble<T>(functions: readonly WasmFunction[], pages: number): T | null {
-  return unlessRefused(() => {
-    const module = new WebAssembly.Module(encode(functions, pages));
-    return new WebAssembly.Instance(module).exports as T;
-  });
+  if (!hasWebAssembly()) return null;
+  const bytes = encode(functions, pages);
+  try {
+    return new WebAssembly.Instance(new WebAssembly.Module(bytes)).exports as T;
+  } catch (error) {
+    // For example, V8 has no SIMD on a processor without SSE4.1.
+    return refuse(String(error));
+  }
 }
 
 /** The `memory` of a module. */

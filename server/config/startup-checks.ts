@@ -1,7 +1,7 @@
 /** Checks of the settings before the server starts: limits of the system, and parameters without effect. */
 
-import { readFileSync } from 'node:fs';
-import { hasWebAssembly } from '../../datatypes/store/assembler.js';
+import { kernelFile, processLimit } from '../../datatypes/process-limits.js';
+import { whenWithoutWebAssembly } from '../../datatypes/store/assembler.js';
 import type { Config } from './config.js';
 import type { ConfigValues } from './parameters/table.js';
 
@@ -21,17 +21,6 @@ function reservedFiles({ ioThreads, bind, port, tlsPort }: ConfigValues): number
 
 interface WarningLog {
   warning(message: string): void;
-}
-
-/** A soft limit of this process; infinity when there is none, or the system does not say. */
-function processLimit(name: string): number {
-  try {
-    const limits = readFileSync('/proc/self/limits', 'latin1');
-    const limit = new RegExp(`^Max ${name}\\s+([0-9]+)`, 'm').exec(limits)?.[1];
-    return Number(limit ?? Number.POSITIVE_INFINITY);
-  } catch {
-    return Number.POSITIVE_INFINITY; // Not Linux.
-  }
 }
 
 /** How many files this process may have open. */
@@ -101,13 +90,21 @@ export function warnOfUnusedSettings(
   }
 }
 
-/** Logs a warning when the fast loops of WebAssembly cannot run. Trying takes time, so only where that is likely. */
+/** Logs a warning when it turns out that the fast loops of WebAssembly cannot run. */
 export function warnOfNoWebAssembly(log: WarningLog): void {
-  const isLimited = processLimit('address space') < Number.POSITIVE_INFINITY;
-  if ((!isLimited && 'WebAssembly' in globalThis) || hasWebAssembly()) return;
+  whenWithoutWebAssembly((reason) =>
+    log.warning(
+      `WebAssembly is not available (${reason}): ` +
+        'compression, checksums, bitmaps, HyperLogLogs and vectors use slower loops in JavaScript.',
+    ),
+  );
+}
+
+/** Logs a warning under Node's permission model, which forbids fsync. @internal */
+export function warnOfPermissions(log: WarningLog): void {
+  if (!('permission' in process) || process.permission === undefined) return;
   log.warning(
-    `WebAssembly is not available (${isLimited ? "'ulimit -v' is too low for it" : 'turned off in Node'}): ` +
-      'compression, checksums, bitmaps and HyperLogLogs use slower loops in JavaScript.',
+    "WARNING: Node's permission model forbids fsync, so the server cannot save its data.",
   );
 }
 
@@ -125,9 +122,5 @@ export function warnOfBacklog({ tcpBacklog }: ConfigValues, log: WarningLog): vo
 
 /** How many connections may wait to be accepted; infinity when the system does not say. */
 export function backlogLimit(): number {
-  try {
-    return Number(readFileSync(BACKLOG_LIMIT_FILE, 'latin1'));
-  } catch {
-    return Number.POSITIVE_INFINITY; // Not Linux.
-  }
+  return Number(kernelFile(BACKLOG_LIMIT_FILE) || Number.POSITIVE_INFINITY);
 }

@@ -3,6 +3,7 @@ import type { Clock } from '../../datatypes/clock.js';
 import { traceOf } from '../../protocol/thrown.js';
 import { CommandTable } from '../command-table/table.js';
 import { makeDirectory } from '../config/given-settings.js';
+import { unsupportedByteOrder } from '../context/byte-order.js';
 import { StartupFailure } from '../context/failures.js';
 import { SystemNetwork } from '../context/network.js';
 import { SocketTransport } from '../network/socket-transport.js';
@@ -19,7 +20,7 @@ import type { NetworkMember } from './network/member.js';
 import { ServerNetwork } from './network/server-network.js';
 import { type InitialState, type ResetOptions, reset } from './reset.js';
 import { type Capacity, capacityOf } from './snapshot.js';
-import { Storage } from './storage.js';
+import { failure, Storage } from './storage.js';
 import { Survivors } from './survivors.js';
 import { TestConnection } from './test-connection.js';
 import type { Warnings } from './warnings.js';
@@ -97,6 +98,8 @@ export class EngineRun {
 
   /** @throws {TypeError | RangeError} When a module or a rule is invalid. */
   constructor(setup: EngineSetup, parts: EngineParts) {
+    const unsupported = unsupportedByteOrder();
+    if (unsupported !== undefined) throw failure('ERR_VALKEY_START', unsupported, undefined);
     const engine = makeEngine(setup, parts);
     this.engine = engine;
     this.stopped = new Promise((resolve) => {

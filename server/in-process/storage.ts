@@ -3,6 +3,7 @@ import { onExit } from '../../datatypes/event-loop.js';
 import { fileErrorText } from '../../persistence/strerror.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { StartRefused } from '../context/failures.js';
+import { startThreadPool } from '../context/thread-pool.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { persists } from '../persistence/scratch-file.js';
 import type { Server } from '../server.js';
@@ -38,6 +39,7 @@ export class Storage {
   async load(): Promise<void> {
     const { warnings } = this;
     const logged = warnings.collect();
+    startThreadPool();
     try {
       await this.engine.lifecycle.startFromDisk();
     } catch (cause) {

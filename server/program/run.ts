@@ -23,10 +23,12 @@ import {
   reduceMaxClients,
   warnOfBacklog,
   warnOfNoWebAssembly,
+  warnOfPermissions,
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
 import { StartRefused, StartupFailure } from '../context/failures.js';
 import { PROGRAM_NAME } from '../context/own-files.js';
+import { fitThreadPool } from '../context/thread-pool.js';
 import { COMMIT, VERSION } from '../context/version.js';
 import { modeOf } from '../info/server.js';
 import type { Log } from '../log/log.js';
@@ -177,11 +179,12 @@ async function serve(
   logStart(log, isBare, loaded.stdin);
   for (const warning of loaded.warnings) log.warning(warning);
   warnOfNoWebAssembly(log);
+  warnOfPermissions(log);
   if (!watches && !values.clusterEnabled)
     for (const warning of unloadedData(config, null)) log.warning(warning);
   const refused = reduceMaxClients(config, openFileLimit(), log);
-  if (refused !== undefined) {
-    log.warning(refused);
+  if (refused !== undefined) log.warning(refused);
+  if (refused !== undefined || !fitThreadPool((text) => log.warning(text))) {
     process.exitCode = 1;
     return false;
   }

@@ -16,7 +16,7 @@ const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 
 const RUNTIMES = [
   { runtime: 'bun', options: [] },
-  { runtime: 'deno', options: ['run', '--allow-all'] },
+  { runtime: 'deno', options: ['run', '--allow-all', '--no-code-cache'] },
 ];
 
 /** A script that uses the package: a server, a client in the same process, and a client over TCP. */

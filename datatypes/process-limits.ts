@@ -1,0 +1,17 @@
+/** The limits that Linux sets for this process. */
+import { readFileSync } from 'node:fs';
+
+/** Empty if it cannot be read, as on other systems. @internal */
+export function kernelFile(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+/** A soft limit; infinity when there is none, or the system does not say. @internal */
+export function processLimit(name: string): number {
+  const limit = new RegExp(`^Max ${name}\\s+([0-9]+)`, 'm').exec(kernelFile('/proc/self/limits'));
+  return Number(limit?.[1] ?? Number.POSITIVE_INFINITY);
+}

@@ -1,0 +1,18 @@
+/** Generates the table of tested hosts in docs/running.md. */
+import t from 'tap';
+import { HOSTS } from '../helpers/hosts.js';
+import { checkSection, table } from './generated.js';
+
+t.test('docs/running.md lists the hosts of the scenario', async (t) => {
+  const rows = Object.entries(HOSTS).map(([name, hosts]) => [
+    name,
+    hosts[0].withoutWasm ? 'JavaScript' : 'WebAssembly',
+    hosts[0].isFullRunOnly ? 'before a release' : 'for each change',
+  ]);
+  checkSection(
+    t,
+    'tests/docs/hosts.test.ts',
+    'running.md',
+    table(['host', 'routines', 'tested'], rows),
+  );
+});
