@@ -39,7 +39,7 @@ export class Storage {
   async load(): Promise<void> {
     const { warnings } = this;
     const logged = warnings.collect();
-    startThreadPool();
+    if (persists(this.engine.context.config.values)) startThreadPool();
     try {
       await this.engine.lifecycle.startFromDisk();
     } catch (cause) {
