@@ -10,18 +10,19 @@ const SECRET_KEY =
 const VARIANT = /(_?\d|_(PROD(UCTION)?|STAGING|DEV|TEST|CI|LOCAL|OLD|NEW|B(ASE)?(64)?|VALUE))+$/;
 /** A last word after which the value describes a secret. */
 const DESCRIPTION =
-  /^((USER|FILE)?NAME|USER|ID|ARN|TYPE|FILE|PATH|DIR|SOCK|URL|URI|HOST|PORT|DOMAIN|REGION|EMAIL|PREFIX|HEADER|FIELD|ALGORITHM|ALGO?|HASHERS?|METHOD|MODE|POLICY|PATTERN|REGEX|PROVIDER|BACKEND|BROKER|DRIVER|STORE|MANAGER|SOURCE|TABLE|QUEUE|SUBJECT|TEMPLATE|COMMAND|VERSION)$/;
+  /^((USER|FILE)?NAME|USER|ID|ARN|TYPE|FILE|PATH|DIR|SOCK|URL|URI|HOST|PORT|DOMAIN|REGION|EMAIL|PREFIX|HEADER|FIELD|ALGORITHM|ALGO?|HASHERS?|METHOD|MODE|POLICY|PATTERN|REGEX|PROVIDER|BACKEND|BROKER|DRIVER|STORE|MANAGER|SOURCE|TABLE|QUEUE|SUBJECT|TEMPLATE|COMMAND|VERSION|FROM|STRENGTH|LEVEL|ENGINE|FORMAT|ENCODING|SCHEME|STRATEGY|ISSUER|AUDIENCE|NAMESPACE)$/;
 const NO_VALUE = /^(.?|true|false|yes|no|on|off|null|nil|none|undefined|\$\{\w+\})$/is;
 const AUTH_METHOD = /^(basic|bearer|digest|plain|login|ldap|oauth2?|jwt|required|optional)$/i;
 /** A short number, a duration, a size or a URL. The parts of a URL are judged by themselves. */
 const QUANTITY_OR_URL =
-  /^(-?\d{1,10}(\.\d+)?|(\d+ ?[a-z]{1,7} ?){1,3}|P[\dTDHMS]+|[\w+:]+:\/\/\S*)$/;
+  /^(-?\d{1,10}(\.\d+)?|(\d+ ?([mun]?s|[mhdwy]|[kmg]b?|(sec|min|hour|day|week|month|year)[a-z]{0,4}) ?){1,3}|P[\dTDHMS]+|[\w+:]+:\/\/\S*)$/;
 const WELL_KNOWN =
   /^(gh[opsur]_|github_pat_|glpat-|npm_|[rs]k_(live|test)_|whsec_|sk-|xox[abpr]-|SG\.|A[KS]IA|AIza|eyJ)[\w.-]{16,}$/;
 
 /** As in `orders.created`, `myApp-v2` or `HS256`. */
 const WORDS = /^(([A-Z]?[a-z]{1,15}([A-Z][a-z]{2,15}|Id)*|[A-Z]{1,15})?\d{0,4}|\d{1,12})$/;
-const isName = (value: string): boolean => value.split(/[\W_]+/).every((word) => WORDS.test(word));
+const isName = (value: string): boolean =>
+  value.split(/[^\p{L}\d!#$&^]+/u).every((word) => WORDS.test(word));
 export const looksGenerated = (value: string): boolean => value.length >= 12 && !isName(value);
 
 /** @param name - Of a variable, a parameter or a field, in any style. */
@@ -35,12 +36,12 @@ export function isSecret(name: string, value: string): boolean {
   if (/^(NEXT|EXPO|NUXT|VITE)_PUBLIC_|PUBLI(C|SHABLE)_KEY$/.test(spelled)) return false;
   if (value.includes('PRIVATE KEY-----') || (WELL_KNOWN.test(value) && !isName(value))) return true;
   if (![PASSWORD, CREDENTIAL, AMBIGUOUS].some(has) || AUTH_METHOD.test(value)) return false;
+  const isNamed = CREDENTIAL.test(last) || SECRET_KEY.test(words.join('_'));
+  if (isNamed && /^\d{5,}$/.test(value) && !last.endsWith('TOKENS')) return true;
   const isPath = /^[.~]*\//.test(value) && (isName(value) || /\.\w{2,4}$/.test(value));
-  if (isPath || (QUANTITY_OR_URL.test(value) && (value.length < 12 || value.includes('://'))))
-    return false;
+  if (isPath || QUANTITY_OR_URL.test(value)) return false;
   if (DESCRIPTION.test(last)) return /^(ID|HEADER)$/.test(last) && looksGenerated(value);
-  const isCertain = has(PASSWORD) || CREDENTIAL.test(last) || SECRET_KEY.test(words.join('_'));
-  return isCertain || !isName(value);
+  return isNamed || has(PASSWORD) || !isName(value);
 }
 
 /** A password may have an unescaped `@` or `/`. A port is none. */
