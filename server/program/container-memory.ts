@@ -42,7 +42,7 @@ function adjust({ context, memoryUsage, snapshotWait }: Server): void {
   const share = shareOf(limit);
   const each = nodes > 1 ? ` for each of ${nodes} nodes` : '';
   const maxmemory = `${formatBytesHuman(wanted)}${each}`;
-  const source = share * nodes === limit ? "container's memory limit" : "machine's memory";
+  const source = share === limit / nodes ? "container's memory limit" : "machine's memory";
   const all = `the ${source} of ${formatBytesHuman(share * nodes)}`;
   const percentage = percentageIn(config);
   const hint = limit === 0 ? ' No container limit is visible.' : '';
