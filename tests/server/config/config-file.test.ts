@@ -3,7 +3,10 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
+  mkdtempSync,
   readFileSync,
+  realpathSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -17,7 +20,6 @@ import { loadConfiguration } from '../../../server/config/file.js';
 import { splitWords } from '../../../server/config/parameters/quoting.js';
 import { rewriteConfigFile, rewrittenText } from '../../../server/config/rewrite.js';
 import { needsPosix } from '../../helpers/platform.js';
-import { temporaryFolder } from '../../helpers/program.js';
 import { fc } from '../../helpers/properties.js';
 
 const SOURCES = { version: '9.1.2', readStdin: () => '' };
@@ -107,7 +109,9 @@ t.test('include loads a file, or all files that match a glob pattern', async (t)
 });
 
 t.test('a pattern skips forbidden directories', needsPosix('permission bits'), async (t) => {
-  const directory = temporaryFolder(t);
+  // Another user may have no access to TMPDIR.
+  const directory = realpathSync(mkdtempSync('/tmp/valkey-ts-'));
+  t.teardown(() => rmSync(directory, { recursive: true }));
   const [forbidden, file] = [join(directory, 'lost+found'), join(directory, 'site/a.conf')];
   for (const name of ['site', 'empty']) mkdirSync(join(directory, name));
   mkdirSync(forbidden, 0);
