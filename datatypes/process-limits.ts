@@ -2,10 +2,11 @@
 import { readFileSync } from 'node:fs';
 
 /** Empty if it cannot be read, as on other systems. @internal */
-export function kernelFile(path: string): string {
+export function kernelFile(path: string, onError = (_: unknown): void => {}): string {
   try {
-    return readFileSync(path, 'latin1');
-  } catch {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    onError(error);
     return '';
   }
 }

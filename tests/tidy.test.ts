@@ -451,7 +451,6 @@ const FILE_USERS = {
   ],
   'the operating system: /proc, /etc, sockets and locks': [
     'persistence/file-lock.ts',
-    'server/config/parameters/cgroup.ts',
     'datatypes/process-limits.ts',
     'server/context/sockets.ts',
     'server/metrics/thread-time.ts',

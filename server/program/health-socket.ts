@@ -6,8 +6,9 @@
  * is visible where the ports are: in the network namespace. The name contains labels, by which a check finds it.
  */
 import { randomBytes } from 'node:crypto';
-import { readFileSync, readlinkSync } from 'node:fs';
+import { readlinkSync } from 'node:fs';
 import net from 'node:net';
+import { kernelFile } from '../../datatypes/process-limits.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { isInContainer } from './container.js';
 
@@ -64,12 +65,7 @@ export function containerLabel(): string | undefined {
 /** The paths of the sockets with this label: a port, or a `containerLabel`. */
 export function findHealthSockets(label: string): string[] {
   if (!IS_SUPPORTED) return [];
-  let table: string;
-  try {
-    table = readFileSync('/proc/self/net/unix', 'latin1');
-  } catch {
-    return []; // /proc is not mounted.
-  }
+  const table = kernelFile('/proc/self/net/unix');
   // A connection has the name of its listening socket.
   const names = new Set(table.match(new RegExp(`(?<=@)${PREFIX}[^\\s@]+`, 'g')));
   return [...names].filter((name) => name.includes(`:${label}:`)).map((name) => `\0${name}`);

@@ -4,7 +4,7 @@
  *
  * `process.constrainedMemory` ignores the groups above, and takes the soft limit of version 1 for such a limit.
  */
-import { readFileSync } from 'node:fs';
+import { kernelFile } from '../../../datatypes/process-limits.js';
 import { codeOf } from '../../../protocol/thrown.js';
 
 /** Version 1 writes about 2^63 for no limit. */
@@ -21,32 +21,21 @@ type ReadText = (path: string) => string;
 
 const MOUNTS = '/proc/self/mountinfo';
 
-function readIfPossible(path: string, onError = (_: unknown) => {}): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    onError(error);
-    return ''; // Not Linux, or no such group or controller.
-  }
-}
-
 /** Returns a function that reads the limit again, but not the mounts. Its result is null if it is short of descriptors. @internal */
 export function limitWatcher(): () => number | null {
-  const mounts = readIfPossible(MOUNTS);
+  const mounts = kernelFile(MOUNTS);
   return () => {
     let isKnown = true;
     const onError = (error: unknown) => {
       isKnown &&= !/^E(MFILE|NFILE|NOMEM)$/.test(codeOf(error));
     };
-    const limit = containerLimit((path) =>
-      path === MOUNTS ? mounts : readIfPossible(path, onError),
-    );
+    const limit = containerLimit((path) => (path === MOUNTS ? mounts : kernelFile(path, onError)));
     return isKnown ? limit : null;
   };
 }
 
 /** In bytes; 0 if there is no limit. @internal */
-export function containerLimit(read: ReadText = readIfPossible): number {
+export function containerLimit(read: ReadText = kernelFile): number {
   const groups = read('/proc/self/cgroup');
   const mounts = read(MOUNTS).split('\n');
   const newPath = /^0::(.*)$/m.exec(groups)?.[1] ?? '/';
@@ -69,7 +58,7 @@ export function containerLimit(read: ReadText = readIfPossible): number {
 }
 
 /** The lowest limit on processes and threads of the groups at their usual place; infinite if there is none. @internal */
-export function taskLimit(read: ReadText = readIfPossible): number {
+export function taskLimit(read: ReadText = kernelFile): number {
   const path = /^(?:\d+:pids|0:):(.*)$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '/';
   const mounts = ['/sys/fs/cgroup', '/sys/fs/cgroup/pids'].map((directory) => ({
     root: '/',

@@ -1,6 +1,6 @@
 /** The container's memory limit, from the files that each kind of host has. */
 import t from 'tap';
-import { containerLimit } from '../../../server/config/parameters/cgroup.js';
+import { containerLimit, taskLimit } from '../../../server/config/parameters/cgroup.js';
 
 const UNLIMITED = '9223372036854771712\n';
 const newMount = (root = '/', at = '/sys/fs/cgroup') =>
@@ -78,5 +78,22 @@ t.test('the limit is the lowest enforced limit of the own group and those above 
     const files = { ...others, '/proc/self/cgroup': cgroup, '/proc/self/mountinfo': mountinfo };
     const read = (path: string) => files[path.replace('/sys/fs/cgroup/', '')] ?? '';
     t.equal(containerLimit(read), limit, name);
+  }
+});
+
+t.test('the limit on tasks is the lowest of the own group and those above it', async (t) => {
+  const hosts = [
+    [Number.POSITIVE_INFINITY, '', {}],
+    [Number.POSITIVE_INFINITY, '0::/\n', { 'pids.max': 'max\n' }],
+    [20, '0::/a/b\n', { 'a/b/pids.max': '30\n', 'a/pids.max': '20\n', 'c/pids.max': '9\n' }],
+    [30, '5:cpu:/c\n4:pids:/a\n0::/c\n', { 'pids/a/pids.max': '30\n', 'pids/c/pids.max': '9\n' }],
+  ];
+  for (const [limit, cgroup, others] of hosts) {
+    const files = { ...others, '/proc/self/cgroup': cgroup };
+    t.equal(
+      taskLimit((path) => files[path.replace('/sys/fs/cgroup/', '')] ?? ''),
+      limit,
+      cgroup,
+    );
   }
 });
