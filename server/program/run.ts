@@ -233,7 +233,8 @@ function afterStartup(server: Server, systemd: Systemd): void {
   const warn = (text: string) => log.warning(text);
   void reportReady(server, systemd);
   // The warm-up takes a few megabytes.
-  if (server.sentinel === null && !isMemoryShort()) warmUpSoon(() => [server], warn);
+  if (server.sentinel === null && !isMemoryShort(server.memoryUsage.containerLimitBytes))
+    warmUpSoon(() => [server], warn);
   if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
 }
 

@@ -24,15 +24,12 @@ const SMALL = ['--max-inlined-bytecode-size-cumulative=200', '--no-maglev', '--o
 const SLOW_GROWTH = ['--semi-space-growth-factor=1', '--heap-growing-percent=30'];
 
 /** Infinite outside a container, where the machine's memory is not the server's to plan with. */
-function containerShare(): number {
-  const limit = containerLimit();
-  return limit === 0 ? Infinity : shareOf(limit);
-}
+const containerShare = (limit: number): number => (limit === 0 ? Infinity : shareOf(limit));
 
-export const isMemoryShort = (): boolean => containerShare() < SMALL_SHARE_BYTES;
+export const isMemoryShort = (limit: number): boolean => containerShare(limit) < SMALL_SHARE_BYTES;
 
 export function setServingFlags(): void {
-  const share = containerShare();
+  const share = containerShare(containerLimit());
   // Node sizes the generations by the limit of its own group, which may be missing or serve several nodes.
   const seenByNode = () => process.constrainedMemory?.() || Infinity;
   const growsTooFar =
