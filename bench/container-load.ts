@@ -10,11 +10,10 @@ import { connect } from '../tests/helpers/wire.js';
 export interface Trial {
   readonly node: string;
   readonly limitMib: number;
-  /** By default, what the server advises. */
-  readonly maxmemory?: string;
 }
 
 export interface Outcome extends Trial {
+  /** What the server advises. */
   readonly maxmemory: string;
   /** The most memory of the group that the kernel could not drop. */
   readonly peakMib: number;
@@ -42,7 +41,10 @@ const numberIn = (file: string, name: string): number =>
   );
 
 /** Runs `use` with a new server that has cold caches. Its log goes to a pipe of root, which its user cannot reopen. */
-async function withServer<T>(trial: Trial, use: (log: string) => Promise<T>): Promise<T> {
+async function withServer<T>(
+  trial: Trial & { maxmemory?: string },
+  use: (log: string) => Promise<T>,
+): Promise<T> {
   const { limitMib, maxmemory = '0', node } = trial;
   const script = `#!/bin/sh\nexec ${node} /app/main.js "$@"\n`;
   writeFileSync('/usr/local/bin/valkey-server', script, { mode: 0o755 });
@@ -138,7 +140,7 @@ for (const trial of JSON.parse(process.argv[2] as string) as Trial[]) {
     cachedFor = trial.node;
   }
   const advice = async (log: string) => /(\d+mb) or less/.exec(log)?.[1] ?? 'none';
-  const maxmemory = trial.maxmemory ?? (await withServer(trial, advice));
+  const maxmemory = await withServer(trial, advice);
   const outcome = await withServer({ ...trial, maxmemory }, () => measure({ ...trial, maxmemory }));
   console.log(`result: ${JSON.stringify(outcome)}`);
 }

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { unescape as percentDecoded } from 'node:querystring';
 import { stripVTControlCharacters } from 'node:util';
-import { byteString } from '../../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import type { Config } from '../../config/config.js';
 import { filePath } from '../../config/file-path.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
@@ -67,7 +67,7 @@ function fieldsOfJson(json: string): [string, string][] | null {
 export function secretsOfMasks(masked: readonly string[]): Secret[] {
   const decode = (_: string, hex: string) => String.fromCharCode(Number.parseInt(hex, 16));
   return masked
-    .map((value) => stripVTControlCharacters(Buffer.from(value, 'latin1').toString()))
+    .map((value) => stripVTControlCharacters(fromByteString(value)))
     .flatMap((value) => [value, ...value.replace(/%(?:AZP)?(25|0D|0A)/g, decode).split(/[\r\n]/)])
     .map((value) => [byteString(value.trim()), 'masked for CI']);
 }

@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
+import { NO_PROC } from '../../helpers/hosts.js';
 import { runSize } from '../../helpers/long-run.js';
 import { exec, PYTHON, project, VALKEY_TS } from '../../helpers/project.js';
 import { recordingIn } from '../../helpers/reports.js';
@@ -47,10 +48,9 @@ const WRITERS = {
 };
 /** What follows the run shows whether the output has arrived by then. */
 const RUN = `. ./command; status=$?; (echo ended); echo $status >code; while [ -e pending ]; do sleep 0.01; done`;
-const WITHOUT_PROC = ['unshare', '-rm', 'sh', '-c', 'mount -t tmpfs none /proc && exec "$@"', 'sh'];
 const HOSTS = {
   Node: { program: VALKEY_TS },
-  'Node without /proc': { program: VALKEY_TS, around: WITHOUT_PROC },
+  'Node without /proc': { program: VALKEY_TS, around: NO_PROC },
   Bun: { program: ['bun', VALKEY_TS.at(-1)] },
 };
 
