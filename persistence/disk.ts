@@ -234,3 +234,6 @@ export function readWholeFile(disk: Disk, path: string): Buffer {
     }
   });
 }
+
+/** With this many bytes queued, a file or a replica's connection is full. @internal */
+export const FULL_BYTES = 4 * 1024 * 1024;

@@ -6,8 +6,15 @@
  */
 import { dirname } from 'node:path';
 import { isError } from '../protocol/thrown.js';
-import { closeQuietly, type Disk, type DiskFile, withFileAsync, writeWhole } from './disk.js';
-import { FULL_BYTES, type SnapshotSink } from './snapshot.js';
+import {
+  closeQuietly,
+  type Disk,
+  type DiskFile,
+  FULL_BYTES,
+  withFileAsync,
+  writeWhole,
+} from './disk.js';
+import type { SnapshotSink } from './snapshot.js';
 
 /** The step at which the operating system reported an error. */
 export type FileStep = 'open' | 'write' | 'rename' | 'directory';

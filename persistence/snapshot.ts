@@ -30,6 +30,7 @@ import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
 import { copied } from '../protocol/bytes/byte-views.js';
 import { invariant } from '../protocol/invariant.js';
 import { BlockSet } from './block-set.js';
+import { FULL_BYTES } from './disk.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
@@ -71,8 +72,6 @@ export interface SlotSet {
   from(slot: number): number;
 }
 
-/** With this many bytes queued, a file or a replica's connection is full. @internal */
-export const FULL_BYTES = 4 * 1024 * 1024;
 const CHUNK_BYTES = 256 * 1024;
 /** Extra room in a chunk for the entry that exceeds its size. */
 const CHUNK_SLACK_BYTES = 64 * 1024;
