@@ -13,7 +13,7 @@ import type { Ref } from '../store/arena.js';
 import type { Database } from './database.js';
 import { OnExpiry } from './expired-keys.js';
 import type { Keyspace } from './keyspace.js';
-import { SLICE_MS, scheduleSlice } from './slices.js';
+import { SHORT_SLICE_MS, SLICE_MS, scheduleSlice } from './slices.js';
 
 /** Limits a slice when the clock is a ManualClock, which stands still. */
 const SLICE_KEYS = 2000;
@@ -43,6 +43,7 @@ export class ActiveExpiry {
   /** State of the current cycle. */
   private databasesLeft = 0;
   private budgetMs = 0;
+  private leastSliceMs = SLICE_MS;
   private sampled = 0;
   private expired = 0;
 
@@ -66,15 +67,16 @@ export class ActiveExpiry {
     this.database = keyspace.databases[0] as Database;
   }
 
-  /** Begins a cycle. Called `hz` times per second. */
-  startCycle(hz: number): void {
+  /** Begins a cycle. Called `hz` times per second. @param hasRequests - Whether clients would wait for its slices. */
+  startCycle(hz: number, hasRequests = false): void {
     if (this.timer !== null) this.endCycle(true);
     if (!this.mayRun) return;
     this.budgetMs = this.timeShare * (1000 / hz);
     this.databasesLeft = this.keyspace.databases.length;
     this.sampled = 0;
     this.expired = 0;
-    this.slice(SLICE_MS);
+    this.leastSliceMs = hasRequests && !this.clock.isMovedByHand ? SHORT_SLICE_MS : SLICE_MS;
+    this.slice(this.leastSliceMs);
   }
 
   /** Deletes all expired keys of a database, in the order in which they have expired. @internal */
@@ -125,7 +127,8 @@ export class ActiveExpiry {
     this.keyspace.observer.expiryCycleRan(spentMs);
     this.budgetMs -= spentMs;
     if (done || this.budgetMs <= 0) return this.endCycle(!done);
-    this.timer = scheduleSlice(this.keyspace, this.timeShare, (ms) => this.slice(ms));
+    const next = (ms: number): void => this.slice(ms);
+    this.timer = scheduleSlice(this.keyspace, this.timeShare, next, this.leastSliceMs);
   }
 
   private endCycle(outOfTime: boolean): void {

@@ -15,7 +15,7 @@
  *   documents that they visit.
  * - Growing a vector table, a pass over a search bitmap, and finding a graph's new entry point: the index's documents.
  */
-import type { Clock, Timer } from '../clock.js';
+import { type Clock, type Timer, UNTIL_INPUT } from '../clock.js';
 
 /** Runs `task` once after `delayMs`. */
 export type Schedule = (delayMs: number, task: () => void) => Timer;
@@ -27,21 +27,25 @@ export interface SliceTimers {
 
 /** The usual duration of a slice. */
 export const SLICE_MS = 0.5;
+/** About as long as a request: for work that is always going on, and so decides the percentiles of latency. */
+export const SHORT_SLICE_MS = 0.02;
 const MAX_SLICE_MS = 10;
 
 /**
  * Schedules the next slice of some work. The longer the slice has to wait, the longer it may last.
  *
  * @param share - The fraction of the time that the work should get.
+ * @param leastMs - A slice that may be shorter than usual does not wait for a timer, but follows the next request.
  */
 export function scheduleSlice(
   { clock, schedule }: SliceTimers,
   share: number,
   slice: (durationMs: number) => void,
+  leastMs = SLICE_MS,
 ): Timer {
   const sinceMs = clock.elapsedMs();
-  return schedule(0, () => {
+  return schedule(leastMs < SLICE_MS ? UNTIL_INPUT : 0, () => {
     const earnedMs = ((clock.elapsedMs() - sinceMs) * share) / (1 - share);
-    slice(Math.min(Math.max(earnedMs, SLICE_MS), MAX_SLICE_MS));
+    slice(Math.min(Math.max(earnedMs, leastMs), MAX_SLICE_MS));
   });
 }

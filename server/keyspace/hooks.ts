@@ -7,6 +7,9 @@ import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import type { ServerContext } from '../context/context.js';
 
+/** With fewer, most of the short slices of expiry would have no request between them. */
+const BUSY_READS_PER_SECOND = 1000;
+
 /** The parts that react to events of the keyspace. They are made later than this. */
 export interface KeyspaceHooksParts {
   readonly blockedClients: {
@@ -23,6 +26,8 @@ export class KeyspaceHooks implements KeyspaceObserver {
   private readonly parts: KeyspaceHooksParts;
   private readonly fieldExpiry: ActiveFieldExpiry;
   private hasLostIdempotence = false;
+  /** `Stats.readsProcessed` when the last cycle of expiry began. */
+  private readsBefore = 0;
 
   constructor(context: ServerContext, parts: KeyspaceHooksParts) {
     this.context = context;
@@ -39,7 +44,10 @@ export class KeyspaceHooks implements KeyspaceObserver {
 
   /** A cycle of active expiry, for keys and for hash fields. */
   expireSome(): void {
-    this.context.keyspace.activeExpiry.startCycle(this.context.cron.hz);
+    const { cron, keyspace, stats } = this.context;
+    const reads = stats.readsProcessed - this.readsBefore;
+    this.readsBefore = stats.readsProcessed;
+    keyspace.activeExpiry.startCycle(cron.hz, reads * cron.hz >= BUSY_READS_PER_SECOND);
     this.fieldExpiry.run();
   }
 

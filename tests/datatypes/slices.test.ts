@@ -1,5 +1,6 @@
 /** Background work keeps its share of the time when clients make the iterations of the event loop long. */
 import t from 'tap';
+import { UNTIL_INPUT } from '../../datatypes/clock.js';
 import { scheduleSlice } from '../../datatypes/keyspace/slices.js';
 import { startKeyspace } from '../helpers/keyspace.js';
 import { startServer } from '../helpers/server.js';
@@ -39,6 +40,33 @@ t.test('active expiry does more in a late slice', async (t) => {
   await clock.advance(20);
   t.equal(database.keys.size, 0);
 });
+
+for (const [reads, delayMs, most] of [
+  [0, 0, 50],
+  [1000, UNTIL_INPUT, 2],
+]) {
+  t.test(`after ${reads} reads, a slice of expiry deletes up to ${most} keys`, async (t) => {
+    const { call, clock, server } = await startServer(t);
+    const { context, keyspaceHooks } = server.engine;
+    const { keyspace, stats } = context;
+    await call('EVAL', "for i = 1, 1000 do redis.call('SET', i, 'v', 'PX', 1) end", '0');
+    await clock.advance(2);
+    const { elapsedMs } = clock;
+    const { schedule } = keyspace;
+    const delays = new Set();
+    // As a running clock, on which each deletion takes 10 µs.
+    Object.assign(clock, {
+      isMovedByHand: false,
+      elapsedMs: () => elapsedMs.call(clock) + keyspace.stats.expired / 100,
+    });
+    keyspace.schedule = (ms, task) => delays.add(ms) && schedule(ms, task);
+    stats.readsProcessed += reads;
+    keyspaceHooks.expireSome();
+    t.ok(keyspace.stats.expired >= most && keyspace.stats.expired <= most + 1);
+    await clock.advance(1);
+    t.strictSame([keyspace.stats.expired, [...delays]], [1000, [delayMs]]);
+  });
+}
 
 t.test('the expiry of hash fields continues between ticks', async (t) => {
   const { call, clock, server } = await startServer(t);
