@@ -2,6 +2,7 @@
  * `setImmediate`, `nextTick` and `queueMicrotask` that run even when a test runner has replaced Node's own by fakes,
  * before or after this module was loaded. A server in the same process then keeps running.
  */
+import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { scheduler } from 'node:timers/promises';
 import { isTestDouble } from './test-doubles.js';
@@ -17,6 +18,11 @@ export const nextIteration: (task: () => void) => void = isReal(setImmediate)
 export const afterNextEvent: (task: () => void) => void = isReal(setImmediate)
   ? (task) => void setImmediate(task).unref()
   : () => {};
+
+const { nodeTiming } = performance;
+
+/** How long the event loop has slept in total. It never changes in Bun and Deno. */
+export const loopIdleMs = (): number => nodeTiming?.idleTime ?? 0;
 
 /** Only the real `setImmediate` returns an Immediate. */
 function isReal(setImmediate: typeof timers.setImmediate): boolean {

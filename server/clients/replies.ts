@@ -4,7 +4,7 @@
  * The client that is served writes to a buffer that all clients share; see `Outbox`. Whatever another client gets
  * meanwhile, a message or the reply to a blocked request, is written to its own buffer.
  */
-import { nextIteration } from '../../datatypes/event-loop.js';
+import { loopIdleMs, nextIteration } from '../../datatypes/event-loop.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
@@ -25,6 +25,7 @@ export class Replies {
   /** Clients inside the process with something in their own buffer. */
   private readonly toFlush = new Set<Client>();
   private isScheduled = false;
+  private idleMs = loopIdleMs();
 
   constructor(context: ServerContext, clients: Clients) {
     this.context = context;
@@ -125,11 +126,29 @@ export class Replies {
   flushSoon(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    nextIteration(() => {
-      this.isScheduled = false;
-      this.tryToFlush();
-    });
+    nextIteration(this.flushScheduled);
   }
+
+  /**
+   * If the event loop has just woken up, the first client is usually the only one. Its replies then need not wait for the
+   * end of the iteration, whose callback costs more garbage than a request.
+   *
+   * @returns Whether that is so. The caller must then serve the client, and call `flushScheduled`.
+   * @internal
+   */
+  flushesAfterTurn(): boolean {
+    if (this.isScheduled) return false;
+    const before = this.idleMs;
+    this.idleMs = loopIdleMs();
+    this.isScheduled = this.idleMs !== before;
+    return this.isScheduled;
+  }
+
+  /** @internal */
+  readonly flushScheduled = (): void => {
+    this.isScheduled = false;
+    this.tryToFlush();
+  };
 
   /** Sends now what is waiting for the end of this iteration. */
   flushEarly(): void {
@@ -148,8 +167,10 @@ export class Replies {
   }
 
   private tryToFlush(): void {
-    this.context.attempt('while replies were sent', () => this.flush());
+    this.context.attempt('while replies were sent', this.flushNow);
   }
+
+  private readonly flushNow = (): void => this.flush();
 
   /** Sends what is in the own buffers of clients inside the process. */
   flushInside(): void {

@@ -271,8 +271,9 @@ export class Connections {
     const { clients, turns } = this.parts;
     readInto(this.readBuffer, socket, (bytes, end) => {
       const hasMore = end >= READ_BUFFER_BYTES;
-      if (hasMore && !client.isPrimary) this.receiveLong(client, socket, bytes, end);
-      else turns.receive(client, bytes, end);
+      if (!hasMore) turns.receiveAll(client, bytes, end);
+      else if (client.isPrimary) turns.receive(client, bytes, end);
+      else this.receiveLong(client, socket, bytes, end);
       return turns.roundRobin.readsOn(client, hasMore);
     });
     const connection = new SocketTransport(socket, path, (client) => turns.resume(client));

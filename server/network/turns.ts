@@ -81,6 +81,13 @@ export class Turns {
     }
   }
 
+  /** As `receive`, for all that a socket has. @internal */
+  receiveAll(client: Client, bytes: Uint8Array, end: number): void {
+    const flushes = this.replies.flushesAfterTurn();
+    this.receive(client, bytes, end);
+    if (flushes) this.replies.flushScheduled();
+  }
+
   /** Runs a request that did not come as bytes. The client must be ready: see `isReadyFor`. */
   run(client: Client, request: Request, entry = this.parts.commands.resolve(request)): void {
     try {

@@ -1,10 +1,12 @@
 import net from 'node:net';
 import t from 'tap';
+import { loopIdleMs } from '../../../datatypes/event-loop.js';
 import { ProcessTransport } from '../../../server/clients/process-transport.js';
 import type { Client } from '../../../server/clients/state/client.js';
 import { createServer } from '../../../server/index.js';
 import { closing } from '../../helpers/closing.js';
 import { startServer } from '../../helpers/server.js';
+import { until } from '../../helpers/until.js';
 import { closingOf, connect, encodeRequest } from '../../helpers/wire.js';
 
 const KEYS = 12_000;
@@ -345,3 +347,26 @@ t.test('max-new-connections-per-cycle lets clients connect beside a long pipelin
   t.ok(ten < one / 2, `${ten} requests with 10 connections per cycle, ${one} with 1`);
   busy.destroy();
 });
+
+t.test(
+  'after a sleep, the first client is answered in its turn, and the others together',
+  async (t) => {
+    const { port, server } = await startServer(t, { listen: true });
+    const { context, turns } = server.engine;
+    const wires = [await connect(port), await connect(port), await connect(port)];
+    const pingAll = () => Promise.all(wires.map((wire) => wire.send(['PING'])));
+    await pingAll();
+    const { receiveAll } = turns;
+    const writes = [];
+    turns.receiveAll = (...args) => {
+      const before = context.stats.writesProcessed;
+      receiveAll.apply(turns, args);
+      writes.push(context.stats.writesProcessed - before);
+    };
+    const idleMs = loopIdleMs();
+    await until(() => loopIdleMs() > idleMs);
+    t.strictSame((await pingAll()).map(String), ['+PONG\r\n', '+PONG\r\n', '+PONG\r\n']);
+    t.strictSame(writes, [1, 0, 0]);
+    for (const wire of wires) wire.close();
+  },
+);
