@@ -104,6 +104,7 @@ export class Connections {
 
   /** Lets a client in. @param path - The path of the Unix socket that it came to; empty for TCP. */
   accept(accepted: net.Socket, path: string): void {
+    this.parts.turns.roundRobin.noteAccepted(this.context.config.values.maxNewConnectionsPerCycle);
     this.attempt(accepted, () => {
       this.logAccepted(path === '' ? peerOf(accepted) : `connection to ${path}`);
       const refused = this.refuseClient(path === '' ? accepted.remoteAddress : LOCAL);
@@ -114,6 +115,8 @@ export class Connections {
 
   /** Lets a client in after the handshake of TLS. */
   acceptSecure(accepted: net.Socket): void {
+    const { maxNewTlsConnectionsPerCycle } = this.context.config.values;
+    this.parts.turns.roundRobin.noteAccepted(maxNewTlsConnectionsPerCycle);
     this.attempt(accepted, () => {
       this.logAccepted(peerOf(accepted));
       if (this.isFull) return this.refuseHandshake(accepted);

@@ -9,10 +9,13 @@
  * A snapshot and a replica's stream move by a bounded amount in each iteration: a write to the disk, a socket's buffer.
  * So while they are under way, iterations are kept short too, by letting clients wait for the next one.
  *
+ * Node accepts one connection per iteration, and Valkey up to `max-new-connections-per-cycle`. So when connections
+ * arrive while clients keep the server busy, the clients wait until an iteration accepts none, or for that many iterations.
+ *
  * Clients inside the process do not take turns: their callers wait until all is done.
  */
 import Denque from 'denque';
-import { nextIteration } from '../../datatypes/event-loop.js';
+import { loopIdleMs, nextIteration } from '../../datatypes/event-loop.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
@@ -24,6 +27,10 @@ import type { SnapshotWait } from '../keyspace/snapshot-wait.js';
 const TURN_BYTES = 16 * 1024;
 const TURN_REQUESTS = 400;
 const TURN_MS = 1;
+/** Between two connections, clients may take about as long as accepting one does before they have to wait. */
+const BUSY_USEC = 100;
+/** The approximate cost of a read and its reply, which no turn includes. */
+const IO_USEC = 8;
 /** How much of the primary's stream is buffered while the primary is held. */
 const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
@@ -50,9 +57,12 @@ export class RoundRobin {
   private requestsLeft = 0;
   /** On the scale of `Clock.elapsedMs`. */
   private endsAtMs = 0;
-  /** The count of connections when the last turns began, and the iterations since then that accepted more. */
-  private connectionsBefore = 0;
-  private roundsForConnections = 0;
+  /** The iterations for which clients wait so that connections are accepted, and how many of them have ended. */
+  private acceptIterations = 0;
+  private iterationsWaited = 0;
+  /** The estimated time spent on clients, and the time that the event loop had slept, at the last connection. */
+  private servedUsec = -0;
+  private idleMs = -0;
   /** The client whose socket had more than one read takes: the next read belongs to the same turn. */
   private readOnFor: Client | null = null;
   /** The client that has waited, and has its turn now. */
@@ -85,6 +95,7 @@ export class RoundRobin {
   }
 
   private get isRoundOver(): boolean {
+    if (this.acceptIterations > 0) return true;
     if (this.urgency === 0) return false;
     // CONFIG RESETSTAT lowers the sum.
     return Math.abs(this.context.stats.turnsUsec - this.roundStartUsec) * this.urgency > ROUND_USEC;
@@ -130,25 +141,31 @@ export class RoundRobin {
     return !client.input.awaitsTurn;
   }
 
-  /**
-   * Whether to accept more connections before the next turns. Node accepts one per iteration and Valkey up to
-   * `max-new-connections-per-cycle`, so that many iterations may pass.
-   */
-  private acceptsMoreFirst(): boolean {
-    const { config, stats } = this.context;
-    const hasNew = stats.connectionsReceived !== this.connectionsBefore;
-    this.connectionsBefore = stats.connectionsReceived;
-    this.roundsForConnections = hasNew ? this.roundsForConnections + 1 : 0;
-    if (this.roundsForConnections < config.values.maxNewConnectionsPerCycle) return hasNew;
-    this.roundsForConnections = 0;
-    return false;
+  /** A listener has accepted a connection, and may have more. @param perCycle - Its limit. @internal */
+  noteAccepted(perCycle: number): void {
+    const { stats } = this.context;
+    // A manual clock measures no time for commands.
+    const servedUsec = stats.turnsUsec + stats.commandsProcessed + stats.readsProcessed * IO_USEC;
+    const idleMs = loopIdleMs();
+    const isBusy = idleMs === this.idleMs && servedUsec - this.servedUsec >= BUSY_USEC;
+    [this.servedUsec, this.idleMs] = [servedUsec, idleMs];
+    if (!(isBusy || this.acceptIterations > 0) || this.iterationsWaited + 1 >= perCycle) return;
+    this.acceptIterations = this.iterationsWaited + 1;
+    this.schedule();
   }
 
   private next(): void {
     // Replies of the last iteration are sent before the next turns begin.
     this.flush();
     this.isScheduled = false;
-    if (this.acceptsMoreFirst()) return this.schedule();
+    if (this.iterationsWaited < this.acceptIterations) {
+      this.iterationsWaited++;
+      // A manual clock takes this as a sign that requests are still in flight.
+      this.context.refreshClock();
+      return this.schedule();
+    }
+    this.acceptIterations = 0;
+    this.iterationsWaited = 0;
     this.roundStartUsec = this.context.stats.turnsUsec;
     for (let left = this.waiting.length; left > 0 && !this.isRoundOver; left--) {
       const client = this.waiting.shift() as Client;

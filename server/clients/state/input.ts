@@ -7,6 +7,8 @@ import type { Request } from '../../../protocol/request.js';
 import { RequestParser } from '../../../protocol/request-parser.js';
 
 const MIN_BYTES = 16 * 1024;
+/** For requests that only wait for their turn, which those of all clients may do at the same time. */
+const MIN_WAITING_BYTES = 256;
 /** Beyond this size a buffer grows as the bytes come, not at once to the size that the request announces. */
 const LARGE_REQUEST_BYTES = 1024 * 1024;
 /** Up to this size a client keeps its buffer while it is not idle. */
@@ -149,7 +151,7 @@ export class ClientInput {
     if (this.bytes.length >= bytes) return;
     const { announcedBytes } = this;
     const { wantedBytes } = this.parser;
-    let length = Math.max(bytes * 2, MIN_BYTES);
+    let length = Math.max(bytes * 2, this.awaitsTurn ? MIN_WAITING_BYTES : MIN_BYTES);
     if (announcedBytes > bytes) length = Math.max(announcedBytes, MIN_BYTES);
     else if (wantedBytes >= bytes) length = Math.min(length, wantedBytes);
     const { page } = this;

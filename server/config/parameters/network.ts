@@ -32,6 +32,7 @@ export const network = {
   unixsocketperm: octal(0o777, 0, { immutable: true }),
   maxclients: integer(1, UINT_MAX, 10_000),
   'max-new-connections-per-cycle': integer(1, 1000, 10),
+  'max-new-tls-connections-per-cycle': integer(1, 1000, 1),
   requirepass: optionalText({ sensitive: true }),
 
   ...since('valkey-ts', {
@@ -89,7 +90,5 @@ export const network = {
     'rdma-bind': { ...addresses('', 16), refused: NO_RDMA },
     'rdma-rx-size': integer(64 * 1024, 16 * MEBIBYTE, MEBIBYTE, { immutable: true }),
     'rdma-completion-vector': integer(-1, 1024, -1, { immutable: true }),
-
-    'max-new-tls-connections-per-cycle': integer(1, 1000, 1),
   }),
 } as const;
