@@ -33,8 +33,6 @@ export function standardOutput(
 /** Call it before the first line of a server. @returns The function to call when it serves. */
 export function postponeLogThread(): () => void {
   let resume = (): void => {};
-  // At exit, a blocked thread of Node's pool must be interrupted.
-  if (process.platform !== 'linux' || process.versions.bun || process.versions.deno) return resume;
   standardOutput('stdout', (thread) => {
     resume = thread.postpone();
   });

@@ -3,22 +3,22 @@
  *
  * The mode of an inherited descriptor is shared with other processes, so it must not be switched, and they may switch it at any
  * time. Node has no write that ignores the mode. Its thread pool does not help: it reports to the event loop, which has
- * stopped when the last lines are written. So the bytes go through a ring in shared memory. Only the lines of startup
- * may take the pool: see `postpone`.
+ * stopped when the last lines are written. So the bytes go through a ring in shared memory.
  */
-import { closeSync, constants, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import { loopIdleMs } from '../../datatypes/event-loop.js';
 import { startTimer } from '../../datatypes/true-timers.js';
-import { PoolWriter } from './pool-writer.js';
 
 /** A power of two, because the counters wrap around. */
 const RING_BYTES = 256 * 1024;
 /** A reader that keeps up has a line before the server continues, and so before a reply or a `kill -9`. */
 const HANDOVER_MS = 5;
-/** After `postpone`, the first clients come before the thread. */
-const START_DELAY_MS = 100;
-/** A socket takes this much in one piece. At exit, the thread's lines could split a longer write. */
-const MAX_POOL_BYTES = 16 * 1024;
+/** After `postpone`, the thread starts when the event loop has slept for most of this time, or at the last of these checks. */
+const QUIET_MS = 100;
+const QUIET_CHECKS = 50;
+/** An empty socket or pipe takes this much without a reader, also in lines of 40 bytes. */
+const MAX_DIRECT_BYTES = 8 * 1024;
 const MAX_STARTUP_MS = 5000;
 const MAX_INTERRUPT_MS = 500;
 const LINE_FEED = 10;
@@ -60,43 +60,39 @@ export class WriterThread {
   private readonly descriptor: number;
   private readonly ring = new Uint8Array(new SharedArrayBuffer(RING_BYTES));
   private readonly words = new Int32Array(new SharedArrayBuffer(16));
+  /**
+   * Invariant: lines keep their order, because the ring is empty whenever this thread writes to the descriptor itself. It does
+   * so only before `isStarted`, or in the state `UNUSED`. `STARTING` changes once: to `UNUSED` here, or to `WRITING` in the
+   * thread, which then alternates between that and `FAILING`.
+   */
   private isStarted = false;
-  private isPostponed = false;
-  /** Whether the thread is to start when the pool's write has ended. */
-  private isWanted = false;
-  private readonly pool: PoolWriter;
-  /** The value of `WRITTEN` after the pool last took bytes. */
-  private poolEnd = 0;
+  /** How much more may be written without the thread. */
+  private directBytes = 0;
 
   constructor(descriptor: number) {
     this.descriptor = descriptor;
-    this.pool = new PoolWriter(descriptor, () => this.takeForPool());
   }
 
-  /** Leaves the ring to the thread pool until the returned function is called. Starting a thread costs as much as Node's own startup. */
+  /**
+   * Writes directly until the returned function is called, and so blocks if the descriptor is already full. Starting a thread
+   * costs as much as Node's own startup.
+   */
   postpone(): () => void {
-    this.isPostponed = true;
+    this.directBytes = MAX_DIRECT_BYTES;
     return () => {
-      this.isPostponed = false;
-      this.pool.writeNow();
-      startTimer(() => this.startAfterPool(), START_DELAY_MS, false);
+      this.directBytes = 0;
+      this.startWhenQuiet(QUIET_CHECKS);
     };
   }
 
-  /** Lines keep their order, so the thread waits for the pool. */
-  private startAfterPool(): void {
-    if (this.pool.isWriting) this.isWanted = true;
-    else this.start();
-  }
-
-  /** Called whenever the pool has no write under way. */
-  private takeForPool(): Uint8Array | null {
-    if (this.isWanted || this.waitingBytes > MAX_POOL_BYTES) this.start();
-    if (this.isStarted || this.waitingBytes === 0) return null;
-    const bytes = this.waiting();
-    this.poolEnd = Atomics.load(this.words, ADDED);
-    Atomics.store(this.words, WRITTEN, this.poolEnd);
-    return bytes;
+  /** A new server under load needs a second core for V8's compiler. */
+  private startWhenQuiet(checks: number): void {
+    const idleMs = loopIdleMs();
+    const check = (): void => {
+      if (checks === 1 || loopIdleMs() - idleMs > QUIET_MS * 0.8) this.start();
+      else this.startWhenQuiet(checks - 1);
+    };
+    startTimer(check, QUIET_MS, false);
   }
 
   /** A copy of the bytes in the ring. */
@@ -131,10 +127,10 @@ export class WriterThread {
 
   /** A `WriteNow`. Where it can, it takes whole lines, so that those of other processes do not split them. */
   write(bytes: Uint8Array): number {
-    if (this.isPostponed) this.pool.wake();
-    else this.startAfterPool();
+    this.directBytes -= bytes.length;
+    if (this.directBytes < 0) this.start();
     const { ring, words } = this;
-    if (this.state === UNUSED) return writeSync(this.descriptor, bytes);
+    if (!this.isStarted || this.state === UNUSED) return writeSync(this.descriptor, bytes);
     const waiting = this.waitingBytes;
     let part = bytes.subarray(0, RING_BYTES - waiting);
     if (part.length < bytes.length)
@@ -155,22 +151,12 @@ export class WriterThread {
 
   /** Whether bytes are waiting for the reader. */
   get isBusy(): boolean {
-    return this.isThreadBusy || this.mayPoolBlock;
-  }
-
-  private get isThreadBusy(): boolean {
     return this.state === WRITING && this.waitingBytes > 0;
-  }
-
-  /** If the thread has written later bytes, the reader has made room for the pool's too. */
-  private get mayPoolBlock(): boolean {
-    return this.pool.isWriting && Atomics.load(this.words, WRITTEN) === this.poolEnd;
   }
 
   /** Blocks until the thread runs, if it has something to write. */
   awaitStartup(): void {
-    if (this.waitingBytes === 0 && !this.pool.isWriting) return;
-    this.start();
+    if (this.waitingBytes === 0) return;
     Atomics.wait(this.words, STATE, STARTING, MAX_STARTUP_MS);
     this.doWithout(`it has not started within ${MAX_STARTUP_MS} ms`);
   }
@@ -184,19 +170,13 @@ export class WriterThread {
   interrupt(): boolean {
     if (!this.isBusy) return true;
     const id = Atomics.load(this.words, THREAD_ID);
-    const { descriptor, mayPoolBlock } = this;
-    if ((id === 0 && this.isThreadBusy) || !replaceByNull(descriptor)) return false;
+    if (id === 0 || !replaceByNull(this.descriptor)) return false;
     process.on('SIGURG', () => {});
-    this.pool.isWriting = false;
-    for (let waitedMs = 0; waitedMs < MAX_INTERRUPT_MS; waitedMs += HANDOVER_MS) {
-      // One at a time, because a signal that is pending hides the next.
-      const ofPool = mayPoolBlock ? threadUsing(descriptor) : 0;
-      const blocked = this.isThreadBusy ? id : ofPool;
-      if (blocked === 0 || blocked === null) return blocked === 0;
-      process.kill(blocked, 'SIGURG');
+    for (let waitedMs = 0; this.isBusy && waitedMs < MAX_INTERRUPT_MS; waitedMs += HANDOVER_MS) {
+      process.kill(id, 'SIGURG');
       Atomics.wait(this.words, WRITTEN, Atomics.load(this.words, WRITTEN), HANDOVER_MS);
     }
-    return false;
+    return !this.isBusy;
   }
 
   private get state(): number {
@@ -213,18 +193,6 @@ export class WriterThread {
     const waiting = this.waiting();
     Atomics.store(this.words, ADDED, Atomics.load(this.words, WRITTEN));
     this.onUnavailable(reason, waiting);
-  }
-}
-
-/** The ID of a thread that waits in a system call for this descriptor; 0 if there is none, and null if Linux does not tell. */
-function threadUsing(descriptor: number): number | null {
-  const firstArgumentOf = (id: string) =>
-    Number(readFileSync(`/proc/self/task/${id}/syscall`, 'latin1').split(' ')[1]);
-  try {
-    const others = readdirSync('/proc/self/task').filter((id) => Number(id) !== process.pid);
-    return Number(others.find((id) => firstArgumentOf(id) === descriptor) ?? 0);
-  } catch {
-    return null;
   }
 }
 

@@ -96,25 +96,35 @@ for (const kind of KINDS) {
   }
 }
 
-for (const kind of ['full socket', 'non-blocking full socket']) {
-  t.test(`a server starts and stops with a ${kind}`, { skip }, async (t) => {
-    const { child } = await flooded(t, kind, 'a server');
-    child.kill('SIGTERM');
-    t.strictSame(await once(child, 'exit'), [0, null]);
-  });
+t.test('a server starts and stops with a non-blocking full socket', { skip }, async (t) => {
+  const { child } = await flooded(t, 'non-blocking full socket', 'a server');
+  child.kill('SIGTERM');
+  t.strictSame(await once(child, 'exit'), [0, null]);
+});
 
-  t.test(`a late reader of a ${kind} gets the lines of startup first`, { skip }, async (t) => {
-    const { child, ended, wire } = await flooded(t, kind, 'a server');
-    let output = '';
-    child.stdout.on('data', (text) => (output += text));
-    child.stdin.end();
-    await until(() => output.includes('line 1x'));
-    await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
-    const { stdout } = await ended;
-    t.strictSame(numbersIn(stdout), NUMBERS);
-    t.matchStrict(stdout.slice(0, stdout.indexOf('line 1x')), /is starting[\s\S]*Ready to accept/);
-  });
-}
+t.test('a late reader of that socket gets the lines of startup first', { skip }, async (t) => {
+  const { child, ended, wire } = await flooded(t, 'non-blocking full socket', 'a server');
+  let output = '';
+  child.stdout.on('data', (text) => (output += text));
+  child.stdin.end();
+  await until(() => output.includes('line 1x'));
+  await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
+  const { stdout } = await ended;
+  t.strictSame(numbersIn(stdout), NUMBERS);
+  t.matchStrict(stdout.slice(0, stdout.indexOf('line 1x')), /is starting[\s\S]*Ready to accept/);
+});
+
+t.test('startup waits for the reader of a blocking socket that is full', { skip }, async (t) => {
+  const [cwd, port] = [temporaryFolder(t), await freePort()];
+  const server = [...programCommand(process.execPath, []), '--port', `${port}`, '--save', ''];
+  const command = [PYTHON, fixture('stalled-output.py'), 'full socket', ...server];
+  const { child, ended } = startClient(t, command, { cwd, env: { PATH: process.env.PATH } });
+  await until(() => /sock|unix/.test(readFileSync(`/proc/${child.pid}/wchan`, 'utf8')));
+  child.stdin.end();
+  await untilReply(() => ask(port, 'GET', 'k').catch(String), /^\$-1/);
+  child.kill('SIGTERM');
+  t.matchStrict((await ended).stdout, /is starting[\s\S]*Ready to accept[\s\S]*bye bye/);
+});
 
 t.test('a process that cannot interrupt its blocked thread kills itself', { skip }, async (t) => {
   const code = `const { kill } = process;
