@@ -90,7 +90,7 @@ export class MeasuredServer {
     return new MeasuredServer(name, port, child);
   }
 
-  /** Waits for the work that follows startup, such as the warm-up and the start of the log's thread. */
+  /** Waits for the work that follows startup, such as the start of the log's thread. */
   async untilIdle(): Promise<void> {
     for (let waitedMs = 0; waitedMs < MAX_IDLE_WAIT_MS; waitedMs += IDLE_INTERVAL_MS) {
       const before = this.cpuMicros();

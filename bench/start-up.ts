@@ -39,6 +39,6 @@ export async function startUp({ figures, rounds }: BenchOptions): Promise<void> 
   for (const name of FIGURES) report({ name, ...both(name), digits: 0 });
   const cells = (name: keyof Start): string[] => comparedCells(both(name), 'lower', 0);
   figures.set('memory', 'an empty server, MB', cells('resident MB'));
-  figures.set('memory', "the same after the warm-up, with the log's thread, MB", cells('idle MB'));
+  figures.set('memory', "the same with the log's thread, MB", cells('idle MB'));
   figures.set('memory', 'startup time until connections are accepted, ms', cells('ms'));
 }

@@ -34,6 +34,12 @@ const AS_IN_A_FOLDER = "__filename = require('node:path').join(process.execPath,
 /** The environment of a user's start: V8 refuses code that was compiled with other flags. */
 const env = { ...process.env, NODE_OPTIONS: '' };
 
+/** Common requests, whose compiled code the executable includes. The server keeps it while `BLPOP` waits. */
+const REQUESTS =
+  `HELLO 3; CLIENT SETINFO LIB-NAME a; PING; INFO; SET a 1 EX 9; GET a; INCR a; EXPIRE a 9; MGET a; EXISTS a; MULTI;
+  HSET h a 1; HGETALL h; LPUSH l a; RPOP l; SADD s a; ZADD z 1 a; ZRANGE z 0 1 WITHSCORES; XADD x * a 1; PUBLISH a a; EXEC;
+  EVAL "return redis.call('DEL', KEYS[1])" 1 a; BLPOP l 1.5; SHUTDOWN`.split(/;\s+/);
+
 class Refused extends Error {}
 
 const run = (program, ...args) =>
@@ -91,7 +97,7 @@ function licenseOf(node, given) {
   return readFileSync(path, 'utf8');
 }
 
-/** Starts the program in `folder` once, with all that a start may load, so that it keeps its compiled code there. */
+/** Starts the program in `folder` once, with all that a start may load, and sends it requests, so that it keeps its compiled code there. */
 async function compileWith(node, folder) {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
@@ -110,11 +116,10 @@ async function compileWith(node, folder) {
   server.stdout.on('data', (text) => {
     const wasReady = log.includes('Ready to accept');
     log += text;
-    // The code is kept before a request is read.
     if (!wasReady && log.includes('Ready to accept'))
       connect(port, '127.0.0.1')
         .on('error', () => {})
-        .write('SHUTDOWN\r\n');
+        .write(`${REQUESTS.join('\r\n')}\r\n`);
   });
   if ((await ended)[0] !== 0) throw new Refused(`the program does not start with ${node}:\n${log}`);
 }

@@ -179,7 +179,6 @@ const LIBRARY: Layer[] = [
 const PROGRAMS: Layer[] = [
   'server/program/module-api.ts server/program/program-log.ts server/program/syslog.ts',
   'server/program/switches.ts server/program/advice.ts server/program/standard-streams.ts',
-  'server/program/warm-up.ts server/program/warm-up-soon.ts',
   ['server/program/check', '`--check-rdb` and `--check-aof`'],
   ['server/program/cli', '`valkey-ts cli`'],
   ['server/program/exec', '`valkey-ts exec`'],

@@ -18,6 +18,10 @@ export interface CompiledScript {
    * usually needed.
    */
   keep(): void;
+  /** Keeps the code of startup alone, if there is none yet. A later `keep` replaces it, also in another process. @internal */
+  keepDraft(): void;
+  /** Whether `keep` would try to write. @internal */
+  isWanted(): boolean;
   /** As `keep`, for a process that may end at any time and without notice, as vitest ends its workers. */
   keepSoon(): void;
 }
@@ -33,12 +37,19 @@ const WRITE_DELAYS_MS = [20, 100, 500];
  */
 export function compileScript(name: string, text: string, suffix = '.cache'): CompiledScript {
   const path = ownPath(name);
-  const cachedData = readCode(`${name}${suffix}`);
-  const script = new vm.Script(text, { filename: path, ...(cachedData && { cachedData }) });
+  const kept = readCode(`${name}${suffix}`);
+  const script = new vm.Script(text, { filename: path, ...(kept && { cachedData: kept.code }) });
   // V8 refuses what another version of it has written.
-  let isWanted = script.cachedDataRejected !== false && !IS_EXECUTABLE;
+  const used = script.cachedDataRejected === false ? kept : undefined;
+  let isWanted = (used === undefined || used.isDraft) && !IS_EXECUTABLE;
+  let draftBytes = used?.code.length ?? 0;
   const keep = () => {
-    isWanted &&= writeCode(`${path}${suffix}`, script);
+    isWanted &&= writeCode(`${path}${suffix}`, script, FINAL, draftBytes) > 0;
+  };
+  const keepDraft = () => {
+    if (!isWanted || draftBytes > 0) return;
+    draftBytes = writeCode(`${path}${suffix}`, script, DRAFT, 0);
+    isWanted = draftBytes > 0;
   };
   const keepAfter = ([delayMs, ...later]: readonly number[]) => {
     if (!isWanted || delayMs === undefined) return;
@@ -51,7 +62,7 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
   const keepSoon = () => {
     keepAfter(WRITE_DELAYS_MS);
   };
-  return { script, keep, keepSoon };
+  return { script, keep, keepDraft, keepSoon, isWanted: () => isWanted };
 }
 
 /**
@@ -59,33 +70,42 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
  * and of Node's build stands before the code. Windows and WSL, or a host and its container, may share `node_modules`.
  */
 const DIGEST_BYTES = 20;
+/** The byte between the digest and the code. */
+const [DRAFT, FINAL] = [0, 1];
 const BUILD = JSON.stringify([process.platform, process.arch, process.versions, process.config]);
 const digestOf = (code: Buffer) => createHash('sha1').update(BUILD).update(code).digest();
 
-function readCode(name: string): Buffer | undefined {
+function readCode(name: string): { code: Buffer; isDraft: boolean } | undefined {
   try {
     const file = readOwnFile(name);
-    const code = file.subarray(DIGEST_BYTES);
-    return digestOf(code).equals(file.subarray(0, DIGEST_BYTES)) ? code : undefined;
+    const code = file.subarray(DIGEST_BYTES + 1);
+    const isWhole = digestOf(code).equals(file.subarray(0, DIGEST_BYTES));
+    return isWhole ? { code, isDraft: file[DIGEST_BYTES] === DRAFT } : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** Several processes may start at the same time: the file appears whole. Returns whether it was written. */
-function writeCode(path: string, script: vm.Script): boolean {
+/**
+ * Several processes may start at the same time: the file appears whole.
+ *
+ * @param leastBytes - Less code is not written: V8 discards that of functions that have not run for long.
+ * @returns The size of the code that was written, or 0.
+ */
+function writeCode(path: string, script: vm.Script, kind: number, leastBytes: number): number {
   const temporary = `${path}.${process.pid}.${threadId}`;
   try {
     // Collecting the code takes long, which a read-only package would pay at each start.
     accessSync(dirname(path), constants.W_OK);
     const code = script.createCachedData();
-    writeFileSync(temporary, Buffer.concat([digestOf(code), code]));
+    if (code.length < leastBytes) return 0;
+    writeFileSync(temporary, Buffer.concat([digestOf(code), Buffer.of(kind), code]));
     renameSync(temporary, path);
-    return true;
+    return code.length;
   } catch {
     // The package is read-only, or the disk is full: then each start compiles the code.
     removeIfPossible(temporary);
-    return false;
+    return 0;
   }
 }
 

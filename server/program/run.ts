@@ -26,6 +26,7 @@ import {
   warnOfPermissions,
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
+import type { ServerContext } from '../context/context.js';
 import { StartRefused, StartupFailure } from '../context/failures.js';
 import { PROGRAM_NAME } from '../context/own-files.js';
 import { fitThreadPool } from '../context/thread-pool.js';
@@ -66,8 +67,6 @@ import { handleSignals } from './signals.js';
 import { checkedFormat, isInit } from './switches.js';
 import { isSupervised, Systemd } from './systemd.js';
 import { announceToExec, explainTakenPort } from './under-exec.js';
-import { isMemoryShort } from './v8-flags.js';
-import { warmUpSoon } from './warm-up-soon.js';
 
 /** The file with this process's score for Linux's out-of-memory killer. */
 const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
@@ -79,7 +78,11 @@ const OOM_SCORE_FILE = '/proc/self/oom_score_adj';
 export type Outcome = 'serving' | 'ended' | 'shards';
 
 /** Starts a server with the configuration in the arguments. On an error, the process exits with code 1. */
-export async function run(given: readonly string[], launch: Launch): Promise<Outcome> {
+export async function run(
+  given: readonly string[],
+  launch: Launch,
+  onServing?: (context: ServerContext) => void,
+): Promise<Outcome> {
   if (isInit(given)) {
     process.exitCode = await init(given.slice(1));
     return 'ended';
@@ -117,8 +120,11 @@ export async function run(given: readonly string[], launch: Launch): Promise<Out
   bufferStandardStreams();
   const startLogThread = config.values.logfile === '' ? postponeLogThread() : undefined;
   const options = { commands, isBare: args.length === 0, launch, watches };
-  if (!(await serve(config, loaded, options))) return 'ended';
+  const server = await serve(config, loaded, options);
+  if (server === null) return 'ended';
   startLogThread?.();
+  if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
+  onServing?.(server.context);
   return 'serving';
 }
 
@@ -161,7 +167,7 @@ async function serve(
   config: Config,
   loaded: LoadedConfiguration,
   { commands, isBare, launch, watches }: StartOptions,
-): Promise<boolean> {
+): Promise<Server | null> {
   const { directives, parameters } = loaded;
   const { values } = config;
   const clock = new SystemClock();
@@ -186,7 +192,7 @@ async function serve(
   if (refused !== undefined) log.warning(refused);
   if (refused !== undefined || !fitThreadPool((text) => log.warning(text))) {
     process.exitCode = 1;
-    return false;
+    return null;
   }
   const server: Server = new Server({
     config,
@@ -199,7 +205,7 @@ async function serve(
   crashes.follow(server);
   logProgress(server);
   reportServer(runNamedIn(process.env.NODE_OPTIONS), server.context.rejections);
-  if (watches && !isMadeSentinel(server, loaded.sentinel, launch)) return false;
+  if (watches && !isMadeSentinel(server, loaded.sentinel, launch)) return null;
   const systemd = superviseBySystemd(server);
   handleSignals(server, log, systemd);
   const pidFile = pidFilePath(values);
@@ -224,18 +230,8 @@ async function serve(
   await open(server, () => clock.after(LOAD_WAIT_MS, launch.reportUp));
   oomScore.apply();
   launch.reportUp();
-  afterStartup(server, systemd);
-  return true;
-}
-
-function afterStartup(server: Server, systemd: Systemd): void {
-  const { config, log } = server.context;
-  const warn = (text: string) => log.warning(text);
   void reportReady(server, systemd);
-  // The warm-up takes a few megabytes.
-  if (server.sentinel === null && !isMemoryShort(server.memoryUsage.containerLimitBytes))
-    warmUpSoon(() => [server], warn);
-  if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
+  return server;
 }
 
 function applyOrExit(server: Server, plan: StartupPlan): void {

@@ -85,7 +85,7 @@ t.test('A chunk of the library is read when it is first needed', async (t) => {
   t.strictSame(resultOf(body, [], projectWith(t, tarball)), [
     ['core', 'realm'],
     ['lua'],
-    ['bloom', 'json', 'module-host', 'redis', 'search', 'sketches', 'timeseries'],
+    ['bloom', 'json', 'redis', 'search', 'sketches', 'timeseries'],
     ['regex'],
     ['cluster'],
   ]);

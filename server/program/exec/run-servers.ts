@@ -7,7 +7,6 @@ import { bufferStandardStreams } from '../../log/standard-output.js';
 import type { Routes } from '../../redirect/routes.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import type { StartupPlan } from '../../startup/plan.js';
-import { warmUpSoon } from '../warm-up-soon.js';
 import type { ExecArguments } from './arguments.js';
 import { withClusterNames } from './cluster-names.js';
 import type { CommandResult } from './command.js';
@@ -28,6 +27,7 @@ import {
   startServers,
 } from './servers.js';
 import { RejectionSummary } from './summary.js';
+import { warmUpSoon } from './warm-up.js';
 
 const NO_WORKERS =
   '--isolate had no effect: the command started no worker of jest, vitest, mocha --parallel or node --test';

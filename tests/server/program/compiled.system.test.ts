@@ -83,15 +83,38 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     t.ok(readFileSync(join(folder, name)).length > 100_000, 'it is replaced');
   }
   t.strictSame(caches().sort(), [base, name], 'a plain startup needs no other chunk');
+  const sizeOfCode = () => readFileSync(join(folder, name)).length;
+  const ofStartup = sizeOfCode();
   whileServing = async (wire) => {
+    await wire.send(['XADD', 'stream', '*', 'a', '1']);
+    await wire.send(['EVAL', 'return 1', '0']);
+    await until(() => sizeOfCode() > ofStartup);
     await until(() => allCaches().some((one) => /^lua-\w+\.cjs\.late\.cache$/.test(one)));
-    const info = `${await wire.send(['INFO', 'everything'])}`;
-    t.strictSame(
-      info.match(/^(cmdstat_\w+|total_connections_received:\d+|number_of_cached_scripts:\d+)/gm),
-      ['number_of_cached_scripts:0', 'total_connections_received:1', 'cmdstat_ping'],
-    );
   };
-  await t.resolves(start(), 'the warm-up loads Lua, which gets a cache too');
+  await t.resolves(start(), 'the code of requests is added, and Lua gets a cache too');
+  const ofRequests = readFileSync(join(folder, name));
+  whileServing = async (wire) => {
+    await wire.send(['ZADD', 'zset', '1', 'a']);
+    await wire.send(['BLPOP', 'nothing', '1']);
+  };
+  await start();
+  t.ok(
+    readFileSync(join(folder, name)).equals(ofRequests),
+    'the next startup accepts and leaves it',
+  );
+});
+
+t.test('exec starts its command without loading the data structures', async (t) => {
+  const folder = join(BUILT, 'bundle');
+  const maps = readdirSync(folder).filter((name) => /^(base|exec)-\w+\.cjs\.map$/.test(name));
+  const sources = maps.flatMap(
+    (name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).sources,
+  );
+  t.equal(maps.length, 2);
+  t.strictSame(
+    sources.filter((path) => /datatypes\/(hash|stream)\/|persistence\/values\//.test(path)),
+    [],
+  );
 });
 
 /** Starts a copy of the program, whose files the test may change. */
@@ -113,7 +136,9 @@ async function startCopy(t) {
 
 t.test('A running program has all of its chunks after its files are gone', async (t) => {
   const { folder, wire } = await startCopy(t);
-  // The warm-up may add a code cache at any time.
+  // The server's timer for reading them was set before this one.
+  await wire.send(['BLPOP', 'nothing', '0.3']);
+  // It may add a code cache at any time.
   renameSync(folder, `${folder}-gone`);
   rmSync(`${folder}-gone`, { recursive: true });
   t.equal(`${await wire.send(['EVAL', 'return 7', '0'])}`, ':7\r\n');

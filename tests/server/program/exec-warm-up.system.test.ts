@@ -1,8 +1,7 @@
 import t from 'tap';
 import { compiledChunks } from '../../../scripting/compiler/compiled-chunks.js';
 import { EMULATE_VALUES } from '../../../server/config/parameters/emulate.js';
-import { warmUp } from '../../../server/program/warm-up.js';
-import { Authority, noOpenssl } from '../../helpers/certificates.js';
+import { warmUp } from '../../../server/program/exec/warm-up.js';
 import { startServer } from '../../helpers/server.js';
 
 const COUNTERS =
@@ -25,37 +24,6 @@ for (const emulate of EMULATE_VALUES) {
     await warmUp([started.server.engine]);
     t.ok(compiledChunks.shrink());
     t.strictSame(await stateOf(started), expected);
-  });
-}
-
-for (const [name, extensions] of [
-  ['accepts', 'subjectAltName = IP:127.0.0.1'],
-  ['rejects', 'extendedKeyUsage = serverAuth'],
-]) {
-  const title = `the warm-up does a handshake with a server that ${name} its own certificate`;
-  t.test(title, { skip: noOpenssl }, async (t) => {
-    const authority = new Authority(t);
-    const { cert, key } = authority.issue('server', { extensions });
-    const config = {
-      'tls-cert-file': cert,
-      'tls-key-file': key,
-      'tls-ca-cert-file': authority.cert,
-    };
-    const warnings = [];
-    const options = {
-      config,
-      listen: true,
-      onWarning: (text) => warnings.push(text),
-      seed: 1,
-      tls: true,
-    };
-    const expected = await stateOf(await startServer(t, options));
-    const started = await startServer(t, options);
-    const { tls } = started.server.engine.context.network;
-    const accepted = t.capture(tls, 'accept', tls.accept);
-    await warmUp([started.server.engine]);
-    t.equal(accepted().length, 1);
-    t.strictSame([await stateOf(started), warnings], [expected, []]);
   });
 }
 

@@ -1,25 +1,23 @@
 /**
- * Loads and compiles the code of common requests while a new server has nothing to do. Otherwise the first script would wait
+ * Loads and compiles the code of common requests while the command of `exec` starts. Otherwise the first script would wait
  * for that, and its TTLs would lose the time. The requests go to a temporary engine that nothing else can see.
  */
-import { once } from 'node:events';
-import net from 'node:net';
-import { connect as connectWithTls } from 'node:tls';
-import { SystemClock, sleep } from '../../datatypes/clock.js';
-import { ReplyWriter } from '../../protocol/reply.js';
-import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
-import type { Client } from '../clients/state/client.js';
-import { clusterInfo } from '../cluster/info.js';
-import { CommandTable } from '../command-table/table.js';
-import { replyShards, replySlots } from '../commands/cluster/reports.js';
-import { COMMANDS } from '../commands/index.js';
-import { Config } from '../config/config.js';
-import { listenPaused } from '../context/listen.js';
-import { SystemNetwork } from '../context/network.js';
-import { LocalConnection } from '../in-process/local-connection.js';
-import { Warnings } from '../in-process/warnings.js';
-import { Server } from '../server.js';
+import { SystemClock, sleep } from '../../../datatypes/clock.js';
+import { loopIterations } from '../../../datatypes/event-loop.js';
+import { startTimer } from '../../../datatypes/true-timers.js';
+import { ReplyWriter } from '../../../protocol/reply.js';
+import type { Client } from '../../clients/state/client.js';
+import { clusterInfo } from '../../cluster/info.js';
+import { CommandTable } from '../../command-table/table.js';
+import { replyShards, replySlots } from '../../commands/cluster/reports.js';
+import { COMMANDS } from '../../commands/index.js';
+import { Config } from '../../config/config.js';
+import { LocalConnection } from '../../in-process/local-connection.js';
+import { Warnings } from '../../in-process/warnings.js';
+import { Server } from '../../server.js';
 
+/** The first clients come before it, and a run that ends sooner never waits for it. */
+const DELAY_MS = 25;
 /** Each step waits until the real servers have had no request and no new connection for this long. */
 const QUIET_MS = 5;
 /** Clients that leave no such pause in this time have had the code compiled themselves. */
@@ -59,6 +57,13 @@ const STEPS = [
 /** Resolves to false if the servers stay busy. */
 type UntilQuiet = () => Promise<boolean>;
 
+export function warmUpSoon(servers: () => readonly Server[], warn: (text: string) => void): void {
+  const fail = ({ message }: Error) =>
+    warn(`the warm-up failed, so the first requests may be slow: ${message}`);
+  const start = () => void warmUp(servers()).catch(fail);
+  void loopIterations(1).then(() => startTimer(start, DELAY_MS, false));
+}
+
 export async function warmUp(servers: readonly Server[]): Promise<void> {
   const clock = new SystemClock();
   const activity = () =>
@@ -81,16 +86,10 @@ export async function warmUp(servers: readonly Server[]): Promise<void> {
     config.override('emulate', emulate);
     config.override('save', '');
     const alike = servers.filter((server) => emulateOf(server) === emulate);
-    // I/O threads do their handshakes themselves.
-    const secure = alike.find(({ listener }) => !listener.threads && listener.portFor(true) !== 0);
-    const network = secure && new SystemNetwork(secure.context.network.tls, config.values);
     const parts = { clock, commands: new CommandTable(COMMANDS), config, log: new Warnings() };
-    const engine = new Server({ ...parts, ...(network && { network }), seed: 0 });
+    const engine = new Server({ ...parts, seed: 0 });
     try {
       engine.lifecycle.start();
-      // Bun and Deno have their own sockets.
-      if (secure && !process.versions.bun && !process.versions.deno)
-        await warmTls(engine, untilQuiet);
       await warmCommands(engine, alike, untilQuiet);
     } finally {
       await engine.close();
@@ -119,31 +118,5 @@ async function warmCommands(
   for (const step of STEPS) {
     if (!(await untilQuiet())) return;
     for (const request of step) await connection.call(...request);
-  }
-}
-
-/** A handshake, a request and a reset, as from a client that has timed out. Only that connection gets through the port. */
-async function warmTls(engine: Server, untilQuiet: UntilQuiet): Promise<void> {
-  if (!(await untilQuiet())) return;
-  const plain = new net.Socket().on('error', () => {});
-  const server = listenPaused({ host: LOOPBACK_ADDRESS, port: 0 }, 1, (accepted) => {
-    const isOwn =
-      accepted.remoteAddress === plain.localAddress && accepted.remotePort === plain.localPort;
-    if (isOwn) engine.listener.connections.acceptSecure(accepted);
-    else accepted.destroy();
-  });
-  try {
-    if (!server.listening) await once(server, 'listening');
-    plain.connect((server.address() as net.AddressInfo).port, LOOPBACK_ADDRESS);
-    const { connectOptions } = engine.context.network.tls;
-    const socket = connectWithTls({ ...connectOptions, socket: plain, rejectUnauthorized: false });
-    // The server may reject its own certificate as that of a client, which is as good an exercise.
-    await new Promise((resolve) => {
-      socket.on('data', resolve).on('error', resolve).on('close', resolve);
-      socket.setTimeout(MAX_WAIT_MS, () => socket.destroy()).write('PING\r\n');
-    });
-  } finally {
-    server.close();
-    if (!plain.destroyed) plain.resetAndDestroy();
   }
 }
