@@ -16,10 +16,10 @@ import { codeOf } from '../../protocol/thrown.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
+import { SaveRetry } from '../context/save-retry.js';
 
 /** An error that goes on is logged this often. */
 const LOG_AGAIN_MS = 30_000;
-const RETRY_MS = 1000;
 /** These say nothing about the disk, and end when a client disconnects. */
 const NO_DESCRIPTOR = ['EMFILE', 'ENFILE'];
 
@@ -43,15 +43,18 @@ export class NodesFile {
   private hasChanges = false;
   private readonly askers: ((failure: string) => void)[] = [];
   private readonly waiting: Waiting[] = [];
-  /** Since when changes could not be saved; null if they were. */
-  private failingSinceMs: number | null = null;
+  /** Counts only the saves that had changes. */
+  private readonly retry: SaveRetry;
   private loggedAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param state - What is to be saved, as it is now. */
   constructor(context: ServerContext, state: () => SavedState) {
     this.context = context;
     this.state = state;
-    context.cron.every('nodes.conf', () => this.retry(), RETRY_MS);
+    this.retry = new SaveRetry(context.clock);
+    context.cron.every('nodes.conf', () => {
+      if (this.retry.isDue && !this.isSaving) this.saveSoon('none');
+    });
   }
 
   private get path(): string {
@@ -129,21 +132,21 @@ export class NodesFile {
     while (this.isWanted) {
       this.isWanted = false;
       const isRetry = !this.hasChanges && this.askers.length === 0;
-      const hasChanges = this.hasChanges || this.failingSinceMs !== null;
+      const isFailing = this.retry.failingSinceMs !== null;
+      const hasChanges = this.hasChanges || isFailing;
       this.hasChanges = false;
       const askers = this.askers.splice(0);
       const save = ++this.begun;
       const text = writeNodesConf(this.state());
       try {
-        const isSynced = this.synced > this.finished || this.failingSinceMs !== null;
+        const isSynced = this.synced > this.finished || isFailing;
         await this.write(Buffer.from(text, 'latin1'), isSynced);
-        this.failingSinceMs = null;
+        this.retry.succeeded();
       } catch (error) {
         const { cause, message } = error as Error;
         if (!isRetry) this.context.log.warning(message);
         if (hasChanges) {
-          this.failingSinceMs ??= this.context.clock.elapsedMs();
-          if (this.mayWait(cause, this.failingSinceMs)) {
+          if (this.mayWait(cause, this.retry.failed())) {
             this.askers.unshift(...askers);
             break;
           }
@@ -155,10 +158,6 @@ export class NodesFile {
       this.context.background.run(() => this.goOn());
     }
     this.isSaving = false;
-  }
-
-  private retry(): void {
-    if (this.failingSinceMs !== null && !this.isSaving) this.saveSoon('none');
   }
 
   /** Whether to keep serving clients, and to hold the messages to other nodes, until a descriptor is free. */

@@ -5,8 +5,7 @@ import { BackgroundFile } from '../../persistence/durable-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
-
-const RETRY_MS = 1000;
+import { SaveRetry } from '../context/save-retry.js';
 
 export class PeerFile {
   private readonly context: ServerContext;
@@ -14,12 +13,13 @@ export class PeerFile {
   /** Who waits for the next save. */
   private readonly waiting: ((failure: string | null) => void)[] = [];
   private isSaving = false;
-  /** The last save, if it has failed. */
-  private failed: { readonly text: () => string; readonly atMs: number } | null = null;
+  private readonly saveRetry: SaveRetry;
+  private text = (): string => '';
 
   constructor(context: ServerContext, name: string) {
     this.context = context;
     this.name = name;
+    this.saveRetry = new SaveRetry(context.clock);
   }
 
   private get path(): string {
@@ -48,9 +48,7 @@ export class PeerFile {
 
   /** Repeats a save that has failed, if it is time to. */
   retry(): void {
-    const { context, failed } = this;
-    if (failed === null || this.isSaving) return;
-    if (context.clock.elapsedMs() - failed.atMs >= RETRY_MS) this.save(failed.text, () => {});
+    if (this.saveRetry.isDue && !this.isSaving) this.save(this.text, () => {});
   }
 
   private async saveAll(text: () => string): Promise<void> {
@@ -67,21 +65,22 @@ export class PeerFile {
 
   /** Resolves to the text of the error, or to null. */
   private async write(text: () => string): Promise<string | null> {
-    const { clock, disk, log } = this.context;
+    const { disk, log } = this.context;
     const { path } = this;
     const temporaryPath = join(dirname(path), newTemporaryName('nodes', this.name));
     const file = new BackgroundFile({ disk, temporaryPath, syncsInPieces: false }, () => {});
     try {
       file.write(Buffer.from(text()));
       await file.commit(path);
-      this.failed = null;
+      this.saveRetry.succeeded();
       return null;
     } catch (error) {
       file.discard();
       const reason = systemErrorText((error as Error).cause ?? error);
       const failure = `Could not write ${this.fileName}: ${reason}`;
-      if (this.failed === null) log.warning(failure);
-      this.failed = { atMs: clock.elapsedMs(), text };
+      if (this.saveRetry.failingSinceMs === null) log.warning(failure);
+      this.saveRetry.failed();
+      this.text = text;
       return failure;
     }
   }

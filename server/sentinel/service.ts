@@ -15,6 +15,7 @@ import type { SentinelDirective } from '../config/file.js';
 import { filePath } from '../config/file-path.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
 import type { ServerContext } from '../context/context.js';
+import { SaveRetry } from '../context/save-retry.js';
 import { removeStaleFiles } from '../persistence/stale-files.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
 import { SentinelLinks } from './links.js';
@@ -25,7 +26,6 @@ import { SentinelScripts } from './scripts.js';
 const MIN_HZ = 10;
 /** The logic takes the time 0 for long ago. */
 const START_MS = 2 ** 40;
-const SAVE_RETRY_MS = 1000;
 const ID_DIGITS = 40;
 /** The exit code of SENTINEL SIMULATE-FAILURE. */
 const CRASH_CODE = 99;
@@ -43,12 +43,12 @@ export class SentinelService implements SentinelHost {
   private readonly logic: Sentinel;
   private readonly links: SentinelLinks;
   private timer: Timer | null = null;
-  /** When the last save has failed, on the scale of `Clock.elapsedMs`; null if it has succeeded. */
-  private unsavedAtMs: number | null = null;
+  private readonly saveRetry: SaveRetry;
 
   constructor(context: ServerContext, parts: SentinelParts) {
     this.context = context;
     this.parts = parts;
+    this.saveRetry = new SaveRetry(context.clock);
     this.logic = new Sentinel(this);
     context.peerClock.maxJumpMs = () => this.logic.state.periods['tilt-trigger'];
     this.names = new SentinelNames(context, (...change) => {
@@ -102,9 +102,7 @@ export class SentinelService implements SentinelHost {
   }
 
   private tick(): void {
-    const { context, unsavedAtMs } = this;
-    if (unsavedAtMs !== null && context.clock.elapsedMs() - unsavedAtMs >= SAVE_RETRY_MS)
-      this.save(true);
+    if (this.saveRetry.isDue) this.save(true);
     this.sentinel.tick();
     this.scripts.tick(this.logic.state.nowMs);
   }
@@ -159,7 +157,7 @@ export class SentinelService implements SentinelHost {
 
   /** A save that fails is repeated until it succeeds. @param isRetry - Whether its failure was logged before. */
   save(isRetry = false): boolean {
-    const { clock, config, disk, log } = this.context;
+    const { config, disk, log } = this.context;
     const { file, users } = this.parts.acl;
     // In a test's process nothing outlives the Sentinel. The program does not start without a file.
     if (config.file === undefined) return true;
@@ -179,10 +177,10 @@ export class SentinelService implements SentinelHost {
         log.warning(
           `WARNING: Sentinel was not able to save the new configuration on disk!!!: ${reason}`,
         );
-      this.unsavedAtMs = clock.elapsedMs();
+      this.saveRetry.failed();
       return false;
     }
-    this.unsavedAtMs = null;
+    this.saveRetry.succeeded();
     log.notice('Sentinel new configuration saved on disk');
     return true;
   }
