@@ -2,31 +2,12 @@
 import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
 import { AofDraft } from '../../persistence/aof/draft.js';
 import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
-import { FileFailure } from '../../persistence/durable-file.js';
 import { FileLock } from '../../persistence/file-lock.js';
-import { fileErrorText, pathOf, systemErrorText } from '../../persistence/strerror.js';
-import { isError } from '../../protocol/thrown.js';
 import type { ServerContext } from '../context/context.js';
+import { failureText, repairCommand } from './aof-messages.js';
 import { LoadFailure } from './loading.js';
 
 const CLEANUP_PERIOD_MS = 1000;
-
-/** The command line that repairs an AOF. */
-export function repairCommand(directory: AofDirectory): string {
-  const path = directory.pathOf(directory.manifestName);
-  const quoted = process.platform === 'win32' ? `"${path}"` : `'${path.replaceAll("'", "'\\''")}'`;
-  const argument = /^[\w./-]+$/.test(path) ? path : quoted;
-  return `valkey-ts --check-aof --fix ${argument}`;
-}
-
-/** Returns the log message for an error. */
-export function failureText(error: unknown): string {
-  if (error instanceof StepError) return `${error.message}: ${systemErrorText(error.cause)}`;
-  if (error instanceof FileFailure)
-    return `Write error writing append only file on disk: ${systemErrorText(error.cause)}`;
-  if (pathOf(error) !== undefined) return `Can't read ${fileErrorText(error)}`;
-  return isError(error) ? error.message : String(error);
-}
 
 /** @internal */
 export class AofFiles {

@@ -14,7 +14,7 @@ import { withFile } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import type { Aof } from './aof.js';
-import { repairCommand } from './aof-files.js';
+import { repairCommand } from './aof-messages.js';
 import {
   AofReplay,
   type AofReplayParts,

@@ -21,7 +21,7 @@ import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { Aof } from './aof.js';
-import { failureText } from './aof-files.js';
+import { failureText } from './aof-messages.js';
 import { AofRewriteDelay } from './aof-rewrite-delay.js';
 import type { RdbSave } from './rdb-save.js';
 

@@ -16,8 +16,9 @@ import type { Replies } from '../clients/replies.js';
 import type { ServerContext } from '../context/context.js';
 import { StartRefused } from '../context/failures.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
-import { AofFiles, failureText } from './aof-files.js';
+import { AofFiles } from './aof-files.js';
 import { AofLoader } from './aof-load.js';
+import { failureText } from './aof-messages.js';
 import type { AofReplayParts, SlicedWork } from './aof-replay.js';
 import { AofRewrite, type AofRewriteParts, type BaseFormat } from './aof-rewrite.js';
 
