@@ -2,6 +2,10 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { Config } from '../../../server/config/config.js';
+import { PARAMETERS } from '../../../server/config/parameters/table.js';
+import { createServer } from '../../../server/index.js';
+import { needsEngine } from '../../../server/program/exec/setup.js';
 import { FULL_RUN_ONLY } from '../../helpers/long-run.js';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
@@ -51,6 +55,36 @@ t.test("an early client may use the login in the run's variables", async (t) => 
   const args = askEarly(OWN_PORT, 'AUTH app secret\r\n');
   const result = await run([...HOOKED, ...args], { REDIS_URL: 'redis://app:secret@cache.example' });
   t.strictSame(result, { code: 0, stdout: '+OK\n', stderr: '' });
+});
+
+t.test('each parameter whose text only the engine rejects makes the command wait', async (t) => {
+  const value = 'no/such-thing';
+  const rejected = [];
+  for (const name of PARAMETERS.keys()) {
+    const config = new Config();
+    try {
+      config.override(name, value);
+    } catch {
+      continue;
+    }
+    const server = await createServer({ config: { [name]: value }, onWarning() {} }).catch(
+      () => null,
+    );
+    if (server !== null) await server.close();
+    else {
+      const setup = {
+        described: { options: {} },
+        options: {},
+        plan: { config, parameters: [name] },
+      };
+      rejected.push([name, needsEngine(setup, { directives: {} })]);
+    }
+  }
+  t.ok(rejected.some(([name]) => name === 'aclfile'));
+  t.strictSame(
+    rejected.filter(([, waits]) => !waits),
+    [],
+  );
 });
 
 t.test('the command does not run with settings that only the engine rejects', async (t) => {
