@@ -1,7 +1,8 @@
 // Fails if a declaration of an earlier release is missing from the built types. With --write, which is a step of each
 // release, it adds the current declarations to the list.
 //
-// It covers the exports of every entry point, and the members of every type that they lead to.
+// It covers the exports of every entry point, and the members of every type that they lead to. Those of
+// `valkey-ts/module` lead into the engine, so a new name there fails too, unless --write has recorded it.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
@@ -54,14 +55,18 @@ function follow(node) {
   ts.forEachChild(node, follow);
 }
 
-for (const [entry, source] of Object.entries(ENTRIES)) {
-  const file = program.getSourceFile(pathOf(source));
+function visitEntry(entry) {
+  const file = program.getSourceFile(pathOf(ENTRIES[entry]));
   for (const symbol of file ? checker.getExportsOfModule(checker.getSymbolAtLocation(file)) : []) {
     if (!symbol.declarations?.some(isOurs)) continue;
     declared.add(`${entry}: ${symbol.name}`);
     visit(symbol);
   }
 }
+
+for (const entry of Object.keys(ENTRIES)) if (entry !== 'module') visitEntry(entry);
+const elsewhere = declared.size;
+visitEntry('module');
 
 const released = readFileSync(LIST, 'utf8').split('\n').filter(Boolean);
 if (values.write)
@@ -70,5 +75,7 @@ else {
   const missing = released.filter((name) => !declared.has(name));
   for (const name of missing)
     console.error(`${name} was released. Keep it, marked as @deprecated.`);
-  process.exitCode = missing.length > 0 ? 1 : 0;
+  const added = [...declared].slice(elsewhere).filter((name) => !released.includes(name));
+  for (const name of added) console.error(`${name} is new in valkey-ts/module. Mark it @internal.`);
+  process.exitCode = missing.length + added.length > 0 ? 1 : 0;
 }

@@ -84,15 +84,16 @@ export async function bundleProgram() {
   writeStamp(FOLDER, [...inputs, 'scripts/program.mjs']);
 }
 
-/** Puts our license, and those of the packages in a bundle, beside it. */
+/** Puts our license, and the versions and licenses of the packages in a bundle, beside it. */
 export function writeLicenses(folder, inputs) {
   const packages = inputs.flatMap(
     (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
   );
   const texts = [...new Set(packages)].map((path) => {
-    const { name, license } = JSON.parse(readFileSync(`${path}/package.json`, 'utf8'));
+    const { name, version, license } = JSON.parse(readFileSync(`${path}/package.json`, 'utf8'));
     const file = readdirSync(path).find((one) => /^licen[cs]e/i.test(one));
-    return `${name}\n\n${file === undefined ? license : readFileSync(`${path}/${file}`, 'utf8')}\n`;
+    const text = file === undefined ? license : readFileSync(`${path}/${file}`, 'utf8');
+    return `${name}\nVersion ${version}\n\n${text}\n`;
   });
   writeFileSync(
     `${folder}/LICENSES.txt`,

@@ -58,6 +58,7 @@ export type {
   RestartOptions,
   Stopped,
   SyncOptions,
+  ValkeyErrorCode,
 } from './in-process/method-options.js';
 export {
   type BloomOptions,

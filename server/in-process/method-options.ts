@@ -5,6 +5,10 @@ export type Stopped =
   | { readonly reason: 'close' | 'restart' | 'shutdown'; readonly error?: undefined }
   | { readonly reason: 'error'; readonly error: Error };
 
+/** The `code` of an error from starting, closing or calling a server. docs/api.md describes each. */
+export type ValkeyErrorCode =
+  `ERR_VALKEY_${'LOAD' | 'LOCKED' | 'START' | 'SAVE' | 'BUSY' | 'STOPPED' | 'CLOSED'}`;
+
 export interface DataOptions {
   /** The database index. Default: 0. */
   readonly db?: number;

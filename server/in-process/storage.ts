@@ -8,6 +8,7 @@ import { LoadFailure } from '../persistence/loading.js';
 import { persists } from '../persistence/scratch-file.js';
 import type { Server } from '../server.js';
 import type { GuardedDisk } from './guarded-disk.js';
+import type { ValkeyErrorCode } from './method-options.js';
 import type { Warnings } from './warnings.js';
 
 const LOCKED = 'ERR_VALKEY_LOCKED';
@@ -222,6 +223,6 @@ export function unreadable(cause: unknown): Error {
   return failure('ERR_VALKEY_LOAD', `Cannot load the data: ${fileErrorText(cause)}`, cause);
 }
 
-export function failure(code: string, message: string, cause: unknown): Error {
+export function failure(code: ValkeyErrorCode, message: string, cause: unknown): Error {
   return Object.assign(new Error(message, { cause }), { code });
 }

@@ -1,9 +1,9 @@
 /** What the tarball holds, and what it declares. */
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
-import { MANIFEST, pack, projectWith, ROOT, run } from '../helpers/packed.js';
+import { emptyProject, MANIFEST, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 
 const installed = join(projectWith(t, pack(t)), 'node_modules/valkey-ts');
 const filesIn = (folder: string) =>
@@ -17,6 +17,49 @@ t.test('It has all that is built, and the manual, but no caches and no sources',
     .filter((file) => !/\.(map|cache(\.\d+)*)$|sources\.json$|node_modules/.test(file));
   const top = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md'];
   t.strictSame(files.toSorted(), [...built, ...top, 'package.json', 'valkey.conf'].sort());
+});
+
+t.test('npm pack leaves what only a clone needs out of the manifest', async (t) => {
+  const clone = emptyProject(t);
+  const manifest = JSON.stringify(MANIFEST);
+  writeFileSync(join(clone, 'package.json'), manifest);
+  mkdirSync(join(clone, 'dist'));
+  cpSync(join(ROOT, 'scripts/pack.mjs'), join(clone, 'scripts/pack.mjs'));
+  // There is nothing to build.
+  writeFileSync(join(clone, 'scripts/setup.mjs'), '');
+  const tarball = run(clone, 'npm', 'pack', '--silent').trim();
+  const { scripts, devDependencies, tap, workspaces, ...needed } = MANIFEST;
+  t.strictSame(JSON.parse(run(clone, 'tar', '-xzOf', tarball, 'package/package.json')), needed);
+  t.equal(readFileSync(join(clone, 'package.json'), 'utf8'), manifest);
+});
+
+t.test('It names the locked version of each bundled package', async (t) => {
+  const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'));
+  const licenses = textOf('dist/bundle/LICENSES.txt') + textOf('dist/package/LICENSES.txt');
+  const page = textOf('docs/dependencies.md').split('\n## ')[1];
+  const names = page.match(/^\| `[^|]+/gm).flatMap((cell) => cell.match(/[@\w][\w/-]+/g));
+  const entryOf = (name: string) =>
+    `\n${name}\nVersion ${packages[`node_modules/${name}`].version}\n`;
+  t.strictSame(
+    names.filter((name) => !licenses.includes(entryOf(name))),
+    [],
+  );
+});
+
+t.test('ValkeyErrorCode and docs/api.md have each code that the library uses', async (t) => {
+  const codesIn = (text: string) => [...new Set(text.match(/(?<=ERR_VALKEY_)[A-Z_]+/g))].sort();
+  const library = files.filter((file) => /^dist\/package\/.*\.cjs$/.test(file));
+  // The bundler breaks long lines, even within strings.
+  const used = codesIn(library.map(textOf).join().replaceAll('\\\n', ''));
+  const types = textOf('dist/types/server/in-process/method-options.d.ts');
+  t.strictSame(
+    /ValkeyErrorCode = `ERR_VALKEY_(.*)/
+      .exec(types)[1]
+      .match(/[A-Z_]+/g)
+      .sort(),
+    used,
+  );
+  t.strictSame(codesIn(textOf('docs/api.md')), used);
 });
 
 t.test('Its peers are the packages that it loads', async (t) => {
@@ -65,7 +108,7 @@ t.test('The public API is that of tests/fixtures/valkey-ts.api.md', async (t) =>
   t.doesNotThrow(() => run(ROOT, process.execPath, 'scripts/api-report.mjs'));
 });
 
-t.test('No declaration of an earlier release has disappeared', async (t) => {
+t.test('No released declaration has disappeared, and no internals were added', async (t) => {
   const check = (...args: string[]) =>
     run(ROOT, process.execPath, 'scripts/declarations.mjs', ...args);
   t.equal(check(), '');
@@ -73,6 +116,8 @@ t.test('No declaration of an earlier release has disappeared', async (t) => {
   const text = readFileSync(path, 'utf8');
   writeFileSync(path, text.replace('releaseIdle()', 'renamed()'));
   t.throws(() => check('--types', join(installed, 'dist/types')), /Arena.releaseIdle was released/);
+  writeFileSync(path, text.replace('releaseIdle()', 'added(): void; releaseIdle()'));
+  t.throws(() => check('--types', join(installed, 'dist/types')), /Arena.added is new/);
   writeFileSync(path, text);
 });
 
