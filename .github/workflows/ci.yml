@@ -6,6 +6,8 @@ on:
   pull_request:
   schedule:
     - cron: "17 3 * * *"
+  # release.yml publishes nothing unless this workflow passes.
+  workflow_call:
 
 permissions:
   contents: read
@@ -21,11 +23,11 @@ jobs:
     env:
       REQUIRE_PEERS: "1"
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       # The checkout belongs to the host's user, and the container runs as root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Redis, older versions of Valkey, and other builds of Node come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
         with:
           init-shell: none
       - if: github.event_name != 'schedule'
@@ -36,7 +38,15 @@ jobs:
           day=$(($(date +%s) / 86400))
           TREE_SEED=$((day * 10001)) .ci/run --full
 
-  # The tests of the program need POSIX and, in places, Linux. The library runs everywhere.
+  # The bundled packages are among the root's devDependencies.
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - run: npm audit --audit-level=moderate
+
+  # The tests of the program need POSIX and, in places, Linux. The library and exec run everywhere.
   library:
     strategy:
       fail-fast: false
@@ -46,14 +56,33 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
       - run: npm run check
       - run: npm start -- --version
+      - name: exec, without and with a report
+        shell: bash
+        working-directory: tests/fixtures/hosted
+        run: |
+          # Runs a suite that exits with $1, and checks the exit code and output of exec.
+          suite() {
+            local status=0 output
+            output=$(node ../../../dist/bundle/main.js exec -- npm test -- "$1") || status=$?
+            echo "$output"
+            test "$status" = "$1"
+            grep -q '^visits: 1' <<<"$output"
+          }
+          suite 0
+          suite 3
+          export VALKEY_TS_REPORT=$RUNNER_TEMP/reports
+          suite 0
+          test ! -e "$VALKEY_TS_REPORT"
+          suite 3
+          grep -q '</html>' "$VALKEY_TS_REPORT"/*.html
       - if: runner.os == 'Linux'
         run: npm run test:file -- tests/server/in-process tests/server/testing
       # Only the quick tier is portable.

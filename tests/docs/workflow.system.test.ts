@@ -1,8 +1,11 @@
-/** The GitHub workflow of docs/recipes.md, before and after its change. */
+/** The GitHub workflow of docs/recipes.md, before and after its change, and the steps of this repository's workflows. */
 import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import t from 'tap';
+import { parse } from 'yaml';
+import { emptyProject, ROOT, run } from '../helpers/packed.js';
 import { exec, needsOwnNetwork, OWN_NETWORK, project, VALKEY_TS } from '../helpers/project.js';
-import { blocksOf } from './pages.js';
+import { blocksOf, read } from './pages.js';
 
 const { code } = blocksOf('docs/recipes.md').find(({ language }) => language === 'diff');
 const [before, after] = [/^\+.*\n/gm, /^-.*\n/gm].map((lines) =>
@@ -28,3 +31,21 @@ t.test(
     t.match(stdout, /redis_version:7\.2\..*tcp_port:6379/s);
   },
 );
+
+const [ci, release] = ['ci', 'release'].map((name) => parse(read(`.github/workflows/${name}.yml`)));
+/** Runs the script of a step as GitHub's `shell: bash` does. */
+const runStep = (cwd: string, script: string, variable: string) =>
+  run(cwd, 'env', variable, 'bash', '-eo', 'pipefail', '-c', script);
+
+t.test('a release needs the tests and every build', async (t) => {
+  const { publish, ...others } = release.jobs;
+  t.equal(others.tests.uses, './.github/workflows/ci.yml');
+  t.strictSame([publish.needs, publish.if], [Object.keys(others), undefined]);
+});
+
+t.test('the hosted step for exec passes here', async (t) => {
+  const step = ci.jobs.library.steps.find(({ name }) => name?.startsWith('exec'));
+  const cwd = join(ROOT, step['working-directory']);
+  const output = runStep(cwd, step.run, `RUNNER_TEMP=${emptyProject(t)}`);
+  t.equal(output.match(/^visits: 1$/gm).length, 4);
+});
