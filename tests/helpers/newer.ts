@@ -1,8 +1,8 @@
 /**
  * What this server has beyond Valkey 9.1, the reference of the differential tests. They leave it out.
  *
- * It is declared where it is defined: a command or an argument by a `since` of 9.2.0 or later, and a parameter by
- * `since` among its flags.
+ * It is declared where it is defined: a command or an argument by a `since` of 9.2.0 or later or of `valkey-ts`,
+ * and a parameter by `since` among its flags.
  */
 import type { ArgumentSpec, CommandSpec } from '../../protocol/spec.js';
 import { ACL_CATEGORIES, aclCategories } from '../../server/command-table/facts.js';
@@ -10,10 +10,10 @@ import { COMMANDS } from '../../server/commands/index.js';
 import { ALL_NAMES, PARAMETERS, parameterNamed } from '../../server/config/parameters/table.js';
 import { storedFacts } from './command-facts.js';
 
-/** Whether a `since` names a version after the reference's. */
+/** Whether a `since` names a version after the reference's, or this server. */
 export function isNewer(since: string | undefined): boolean {
   const [major = 0, minor = 0] = (since ?? '').split('.').map(Number);
-  return major > 9 || (major === 9 && minor > 1);
+  return since === 'valkey-ts' || major > 9 || (major === 9 && minor > 1);
 }
 
 const SPECS: ReadonlyMap<string, CommandSpec> = new Map(

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
+import { InvalidSetting } from '../../../server/config/parameters/parameter.js';
 import { PARAMETERS, parameterNamed } from '../../../server/config/parameters/table.js';
 
 /** The lines of a file in the project's root folder. */
@@ -24,6 +25,33 @@ t.test('valkey.conf lists each parameter with its default', async (t) => {
     loadConfiguration(config, ['-'], { version: '', readStdin: () => line });
     const name = parameterNamed(line.split(' ')[0] ?? '');
     t.ok(name !== undefined && config.isDefault(name), line);
+  }
+});
+
+/** Whether a parameter takes a number as it is, in place of each word of the value in its line. */
+function takes(line: string, number: number): boolean {
+  const [name = '', ...words] = line.split(' ');
+  const given = words.map(() => `${number}`);
+  try {
+    return PARAMETERS.get(name)?.read(given).text === given.join(' ');
+  } catch (error) {
+    if (error instanceof InvalidSetting) return false;
+    throw error;
+  }
+}
+
+t.test('each range in a comment of valkey.conf is that of a parameter below it', async (t) => {
+  for (const paragraph of linesOf('valkey.conf').join('\n').split('\n\n')) {
+    const lines = paragraph.split('\n').filter((line) => settingLines.includes(line));
+    const ranges = paragraph.replaceAll('\n#', '').matchAll(/(?<![\w.])(-?\d+) to (-?\d+)/g);
+    for (const [range, first, last] of ranges) {
+      const [min, max] = [Number(first), Number(last)];
+      // A descending range lists codes, such as the sizes of a list node.
+      const outside = min < max ? [min - 1, max + 1] : [];
+      const fits = (line: string) =>
+        takes(line, min) && takes(line, max) && !outside.some((number) => takes(line, number));
+      t.ok(lines.some(fits), `${range}: ${lines.join(', ')}`);
+    }
   }
 });
 
