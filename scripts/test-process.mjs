@@ -18,6 +18,11 @@ t.setTimeout = () => {};
 // tap prints a test's name only with its first result, which a hanging test may never have.
 t.on('subtestStart', ({ name }) => console.error(`# starting: ${name}`));
 
+const slowOnly = process.env.SLOW_TESTS_ONLY?.split(',') ?? [];
+const { test } = t;
+/** `slowTest` sets this option. */
+const testIfSlow = async (...args) => args[1]?.isSlow && test(...args);
+
 /** On Linux, this includes the child processes that have ended. */
 function cpuSeconds() {
   const { user, system } = process.cpuUsage();
@@ -29,6 +34,7 @@ function cpuSeconds() {
 for (const file of files) {
   const before = file === files[0] ? 0 : cpuSeconds();
   t.jobs = 1;
+  t.test = slowOnly.includes(file) ? testIfSlow : test;
   await import(pathToFileURL(file));
   while (!t.idle) await once(t, 'idle');
   while (teardowns.length > 0) await teardowns.pop()();

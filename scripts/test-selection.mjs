@@ -1,5 +1,6 @@
 // Selects whole test files by name, or by the helpers that they import, as the compiler resolves those imports.
-import { isAbsolute, resolve, sep } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
+import { isAbsolute, join, resolve, sep } from 'node:path';
 
 export const isSystem = (file) => file.endsWith('.system.test.ts');
 
@@ -41,6 +42,19 @@ export const needsOwnProcess = among([
   'server/soak',
   'server/unexpected-errors',
 ]);
+
+/** The helpers with which a long run tests more than `npm test`: larger sizes, and peers that .ci/run gets later. */
+const GROWS =
+  /(?<!export (async )?(function|const) )\b(longRunSize|IS_LONG_RUN|LONG_RUN_ONLY|findRealVersions|needVersion)\b/;
+
+/** Returns the files that use one of these helpers, directly or through other modules. */
+export function growingAmong(files, root = 'tests') {
+  const users = readdirSync(root, { recursive: true })
+    .map((file) => join(root, file))
+    .filter((file) => file.endsWith('.ts') && !file.endsWith(`${sep}long-run.ts`))
+    .filter((file) => GROWS.test(readFileSync(file, 'utf8')));
+  return importersOf(users, files, root);
+}
 
 /** Returns the files that import one of the modules or packages, directly or through other modules under `root`. */
 export async function importersOf(modules, files, root = 'tests') {

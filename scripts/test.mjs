@@ -1,8 +1,8 @@
 // Runs tests, after compiling and bundling what has changed. A file's name says its tier.
 //
 //   test.mjs                 the quick tier, NAME.test.ts: the files share a few processes
-//   test.mjs --system        the system tier: NAME.system.test.ts, and the files that use `slowTest`
-//   test.mjs --long          the system tier and the quick files that use a seed, a run size or `slowTest`
+//   test.mjs --system        the system tier: NAME.system.test.ts, and each `slowTest`
+//   test.mjs --long          the system tier, and the quick files that test more there than in the quick tier
 //   test.mjs --full          the long run with the largest sizes, and with every runner, installer and platform
 //   test.mjs --seeds 1-20    the files that use a seed, at their large sizes, once for each seed
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
@@ -20,7 +20,13 @@ import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
 import { treeSeedsIn } from './test-seed.mjs';
-import { importersOf, isFullRunOnly, isSystem, needsOwnProcess } from './test-selection.mjs';
+import {
+  growingAmong,
+  importersOf,
+  isFullRunOnly,
+  isSystem,
+  needsOwnProcess,
+} from './test-selection.mjs';
 
 const USAGE =
   'Usage: npm run test:file -- [--system] [--long] [--full] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
@@ -67,13 +73,18 @@ const usersOf = (files, ...helpers) =>
 const mayUseRegistry = (file) => isSystem(file) && /^tests.(docs|package)\b/.test(file);
 const compiled = (file) => join('dist', file.replace(/\.ts$/, '.js'));
 
+/** The quick files of which only each `slowTest` runs, because the quick tier has run the rest in the same way. */
+const slowOnly = [];
+
 async function select(files) {
   if (seeds !== null) return usersOf(files, 'seeded');
   const quick = files.filter((file) => !isSystem(file));
   if (!isLong && !isSystemOnly) return isQuickOnly ? quick : files;
-  const varying = await usersOf(quick, 'slow', ...(isLong ? ['seeded', 'long-run'] : []));
+  const whole = isLong ? await growingAmong(quick) : [];
+  if (isSearch) whole.push(...(await usersOf(quick, 'seeded', 'long-run')));
+  slowOnly.push(...(await usersOf(quick, 'slow')).filter((file) => !whole.includes(file)));
   return files.filter((file) =>
-    isSystem(file) ? isFull || !isFullRunOnly(file) : varying.includes(file),
+    isSystem(file) ? isFull || !isFullRunOnly(file) : [...whole, ...slowOnly].includes(file),
   );
 }
 
@@ -100,6 +111,10 @@ function start(files) {
     env: {
       ...process.env,
       TAP_TIMEOUT: '0',
+      SLOW_TESTS_ONLY: files
+        .filter((file) => slowOnly.includes(file))
+        .map(compiled)
+        .join(),
       ...(isLong && { LONG_RUN: '1', TREE_SEED: treeSeed }),
       ...(isFull && { FULL_RUN: '1' }),
       ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),

@@ -4,7 +4,7 @@ import t from 'tap';
 import { temporaryFolder } from './helpers/program.js';
 
 const script = (name) => import(new URL(`../../scripts/${name}.mjs`, import.meta.url).href);
-const { importersOf } = await script('test-selection');
+const { growingAmong, importersOf } = await script('test-selection');
 const { treeSeedsIn } = await script('test-seed');
 
 t.test('a file is selected however it imports a helper', async (t) => {
@@ -25,6 +25,26 @@ t.test('a file is selected however it imports a helper', async (t) => {
     ['direct', 'indirect', 'dynamic'],
   );
   t.strictSame(await importersOf(['other'], files, root), [pathOf('unrelated')]);
+});
+
+t.test('the long run repeats a whole file only if it can test more there', async (t) => {
+  const root = realpathSync(temporaryFolder(t));
+  // In pieces, or this file would be among them.
+  const [size, peer] = [`long${'RunSize'}`, `need${'Version'}`];
+  const sources = {
+    'long-run': `export const runSize = () => ${size}();`,
+    reference: `export async function ${peer}() {}`,
+    sized: `${size}(1, 2);`,
+    indirect: "import './sized.js';",
+    pinned: `${peer}();`,
+    same: "import './long-run.js'; import './reference.js';",
+  };
+  const pathOf = (name) => join(root, `${name}.ts`);
+  for (const [name, text] of Object.entries(sources)) writeFileSync(pathOf(name), text);
+  t.strictSame(
+    await growingAmong(Object.keys(sources).map(pathOf), root),
+    ['sized', 'indirect', 'pinned'].map(pathOf),
+  );
 });
 
 t.test('the runs of a range use separate seeds', async (t) => {
