@@ -64,6 +64,8 @@ const STARTING = '# starting: ';
 const LOADING_SECONDS = 300;
 const MAX_FAILURE_LINES = 150;
 const SYSTEM_FILES_PER_PROCESS = 5;
+/** These save CPU time. A file that runs alone keeps V8's defaults, which it may measure, and gets source maps. */
+const SHARED_PROCESS_FLAGS = ['--max-semi-space-size=32', '--single-threaded-gc'];
 
 const usersOf = (files, ...helpers) =>
   importersOf(
@@ -107,7 +109,8 @@ function start(files) {
   const args = ['scripts/test-process.mjs', ...files.map(compiled)];
   // coverage.mjs has a module to be loaded first.
   const first = process.env.TEST_IMPORT ? ['--import', process.env.TEST_IMPORT] : [];
-  const child = spawn(process.execPath, ['--enable-source-maps', ...first, ...args], {
+  const flags = files.length > 1 ? SHARED_PROCESS_FLAGS : ['--enable-source-maps'];
+  const child = spawn(process.execPath, [...flags, ...first, ...args], {
     env: {
       ...process.env,
       TAP_TIMEOUT: '0',
