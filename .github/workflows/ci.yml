@@ -13,8 +13,27 @@ permissions:
   contents: read
 
 jobs:
+  # A pull request that changes only the manual gets fewer tests. Its merge, like a release, gets them all.
+  changes:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      only-manual: ${{ steps.compare.outputs.only-manual }}
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+        with:
+          fetch-depth: 2
+      # HEAD merges the pull request into its base.
+      - id: compare
+        if: github.event_name == 'pull_request'
+        shell: bash
+        run: |
+          others=$(git diff --name-only --no-renames HEAD^ HEAD -- ':(glob,exclude)*.md' ':(glob,exclude)docs/*.md' ':!tests/README.md')
+          if [ -z "$others" ]; then echo only-manual=yes >>"$GITHUB_OUTPUT"; fi
+
   # Debian, because .ci/run takes Valkey from its packages.
   all:
+    needs: changes
     runs-on: ubuntu-latest
     container:
       image: node:20-bookworm
@@ -30,7 +49,13 @@ jobs:
       - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
         with:
           init-shell: none
-      - if: github.event_name != 'schedule'
+      - if: needs.changes.outputs.only-manual
+        run: |
+          VALKEY_REFERENCE=$(.ci/get-valkey)
+          export VALKEY_REFERENCE
+          npm test
+          npm run test:file -- --long tests/docs
+      - if: github.event_name != 'schedule' && !needs.changes.outputs.only-manual
         run: .ci/run
       # The number of the day, spaced like the seeds of --seeds, so that no two days simulate the same ones.
       - if: github.event_name == 'schedule'
@@ -48,6 +73,8 @@ jobs:
 
   # The tests of the program need POSIX and, in places, Linux. The library and exec run everywhere.
   library:
+    needs: changes
+    if: ${{ !needs.changes.outputs.only-manual }}
     strategy:
       fail-fast: false
       matrix:

@@ -1,6 +1,7 @@
 /** The GitHub workflow of docs/recipes.md, before and after its change, and the steps of this repository's workflows. */
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { emptyProject, ROOT, run } from '../helpers/packed.js';
@@ -48,4 +49,27 @@ t.test('the hosted step for exec passes here', async (t) => {
   const cwd = join(ROOT, step['working-directory']);
   const output = runStep(cwd, step.run, `RUNNER_TEMP=${emptyProject(t)}`);
   t.equal(output.match(/^visits: 1$/gm).length, 4);
+});
+
+t.test('only a change of pages alone gets fewer tests', async (t) => {
+  const { run: script } = ci.jobs.changes.steps.at(-1);
+  const [clone, output] = [emptyProject(t), join(emptyProject(t), 'output')];
+  const git = (...args: string[]) =>
+    run(clone, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', ...args);
+  const isOnlyManual = (...files: string[]) => {
+    for (const file of files) {
+      mkdirSync(dirname(join(clone, file)), { recursive: true });
+      writeFileSync(join(clone, file), files.join());
+    }
+    git('add', ...files);
+    git('commit', '-qm.');
+    writeFileSync(output, '');
+    runStep(clone, script, `GITHUB_OUTPUT=${output}`);
+    return readFileSync(output, 'utf8') === 'only-manual=yes\n';
+  };
+  git('init', '-q');
+  git('commit', '-qm.', '--allow-empty');
+  t.equal(isOnlyManual('README.md', 'docs/exec.md', 'tests/README.md'), true);
+  for (const file of ['server/main.ts', 'docs/deploy/Dockerfile', 'tests/fixtures/api.md'])
+    t.equal(isOnlyManual('README.md', file), false, file);
 });
