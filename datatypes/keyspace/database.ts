@@ -110,7 +110,7 @@ export class Database {
 
   /**
    * Makes an entry with the value of `ref` and another key or expire time. It is not yet in the database. If the value
-   * has a block of its own, both entries may share it.
+   * has a block of its own, both entries may share it, so the new one must replace the old.
    */
   withKey(key: Uint8Array, ref: Ref, expireAtMs: number): Ref {
     const isString = this.entries.type(ref) === Type.string;

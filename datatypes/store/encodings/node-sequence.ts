@@ -6,7 +6,7 @@
  * leaf. Blocks double as they fill up, from one entry in 32 bytes; the last or first block that is full is not halved,
  * so a list that grows at its ends has full blocks. Blocks are removed when they are empty, and never merged.
  *
- * A copy shares all blocks with its original. `own` copies those on the way to a node that is about to change: each has
+ * A duplicate shares all blocks with its original. `own` copies those on the way to a node that is about to change: each has
  * more than one owner, or is below a block that has.
  *
  * Cost: O(log n) for each operation, with 63 as the base; copying is O(1). At the end, and near the node that was used

@@ -5,7 +5,7 @@ import type { Node } from '../tree/nodes.js';
 /** A place on V8's heap with its identity, and a command's result for it. */
 export const PLACE_BYTES = 200;
 
-/** Places are told apart by their indexes, not by their addresses: two places of a document can share a block. */
+/** Places are told apart by their indexes, not by their addresses: while a command runs, two can share a block. */
 export class Place implements Node {
   readonly bytes: Uint8Array;
   readonly at: number;
