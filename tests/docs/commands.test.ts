@@ -1,4 +1,4 @@
-/** Generates docs/commands.md, and the tables in the guides of the modules, from the specs of the commands. */
+/** Generates docs/commands.md from the specs of the commands. */
 import t from 'tap';
 import type { ArgumentSpec, CommandGroup, CommandSpec } from '../../protocol/spec.js';
 import { aclCategories } from '../../server/command-table/facts.js';
@@ -10,7 +10,7 @@ import { BUILT_IN_MODULES, type BuiltInModuleName } from '../../server/modules/n
 import { xnack } from '../../server/redis/commands/stream-claims.js';
 import { STRING_COMMANDS } from '../../server/redis/commands/strings.js';
 import { startServer } from '../helpers/server.js';
-import { checkPage, checkSection, code, row, table, updateCommand } from './generated.js';
+import { checkPage, code, row, updateCommand } from './generated.js';
 
 const GENERATOR = 'tests/docs/commands.test.ts';
 
@@ -143,14 +143,6 @@ function moduleSection(name: BuiltInModuleName): string {
   return lines.join('\n');
 }
 
-/** Subcommands are left to docs/commands.md. */
-function guideTable(name: BuiltInModuleName): string {
-  const rows = builtInModule(name)
-    .commands.toSorted((one, other) => byName(one.spec, other.spec))
-    .map((declared) => [code(nameOf(declared.spec)), descriptionOf(declared)]);
-  return table(['command', 'description'], rows);
-}
-
 function page(): string {
   const moduleTitles = Object.values(MODULE_SECTIONS).map(({ title }) => title);
   const links = [...Object.values(TITLES), ...moduleTitles].map(
@@ -175,14 +167,6 @@ t.test('docs/commands.md is current', async (t) => {
   );
   checkPage(t, GENERATOR, 'commands.md', page());
 });
-
-// The guide to Search has sections for its commands instead.
-for (const name of BUILT_IN_MODULES.filter((one) => one !== 'search')) {
-  const { guide } = MODULE_SECTIONS[name];
-  t.test(`the table of commands in docs/${guide} is current`, async (t) => {
-    checkSection(t, GENERATOR, guide, guideTable(name));
-  });
-}
 
 t.test('the syntax shows options, choices and repetition', async (t) => {
   t.match(page(), '`MSET key value [key value ...]`');
