@@ -95,8 +95,7 @@ export class LuaEngine implements ScriptEngine {
       this.paused = !machine.run(stop, first);
       if (!this.paused && main.top > 1) this.result = main.stack[1];
     } finally {
-      // The stack must not keep the script's values alive.
-      if (!this.paused) main.reset();
+      if (!this.paused) machine.end();
     }
     return !this.paused;
   }

@@ -6,7 +6,6 @@ import {
   loopsOf,
   Op,
   type RawInstruction,
-  type UpvalueSource,
 } from '../machine/code.js';
 import { Region } from '../machine/region.js';
 import type { LuaValue } from '../machine/values.js';
@@ -97,6 +96,7 @@ class Decoder {
       constants: this.constants,
       children,
       upvalues: upvaluesOf(prototype),
+      upvalueNames: prototype.upvalues.map(({ name }) => name.text),
       environmentIndex: this.environment,
       lines: linesOf(prototype.code, prototype.lineinfo),
       locals: prototype.locvars.map(({ varname, startpc, endpc }) => ({
@@ -237,12 +237,8 @@ export function operationNames(numbers: Readonly<Record<string, number>>): reado
   return names;
 }
 
-export function upvaluesOf({ upvalues }: Prototype): UpvalueSource[] {
-  return upvalues.map(({ name, instack, idx }) => ({
-    name: name.text,
-    inStack: instack,
-    index: idx,
-  }));
+export function upvaluesOf({ upvalues }: Prototype): number[] {
+  return upvalues.map(({ instack, idx }) => (instack ? idx : ~idx));
 }
 
 /**

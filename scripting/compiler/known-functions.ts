@@ -71,7 +71,7 @@ export function relocated(
   const upvalues = upvaluesOf(standIn);
   const isSame =
     upvalues.length === code.upvalues.length &&
-    upvalues.every(({ name }, i) => name === code.upvalues[i]?.name);
+    standIn.upvalues.every(({ name }, i) => name.text === code.upvalueNames[i]);
   if (!isSame) throw new ScriptSyntaxError('a name means something else');
   return { ...moved(code, line - oldLine, chunk), upvalues };
 }
@@ -92,7 +92,7 @@ function namesOf(code: Code): string[] | null {
   const globals = new Set<string>();
   if (!addGlobals(code, globals)) return null;
   const [first] = globals;
-  const names = code.upvalues.map(({ name }, i) =>
+  const names = code.upvalueNames.map((name, i) =>
     i === code.environmentIndex ? (first ?? '') : name,
   );
   return [...new Set([...names, ...globals])];

@@ -108,14 +108,6 @@ interface LocalName {
   readonly end: number;
 }
 
-/** Where a new closure finds a variable of the enclosing function. */
-export interface UpvalueSource {
-  readonly name: string;
-  /** Whether it is a register of the enclosing function rather than one of its upvalues. */
-  readonly inStack: boolean;
-  readonly index: number;
-}
-
 /** An instruction as the parser emitted it. Error messages find the names of values with these. */
 export interface RawInstruction {
   readonly opcode: number;
@@ -134,7 +126,12 @@ export interface Code {
   readonly raw: readonly RawInstruction[];
   readonly constants: readonly LuaValue[];
   readonly children: readonly Code[];
-  readonly upvalues: readonly UpvalueSource[];
+  /**
+   * Where a new closure finds each variable of an enclosing function: in a register of the function that makes it,
+   * or, if negative, in its upvalue `~source`.
+   */
+  readonly upvalues: readonly number[];
+  readonly upvalueNames: readonly string[];
   /** Index of the upvalue for the globals; -1 when they are not used. */
   readonly environmentIndex: number;
   /** The line of each instruction. */

@@ -121,7 +121,7 @@ function describeRegister(
     case Raw.getIndex:
       return { kind: 'field', name: constantName(code, raw.C) };
     case Raw.getUpvalue:
-      return { kind: 'upvalue', name: code.upvalues[raw.B]?.name ?? '?' };
+      return { kind: 'upvalue', name: code.upvalueNames[raw.B] ?? '?' };
     case Raw.self:
       return { kind: 'method', name: constantName(code, raw.C) };
     default:
@@ -148,7 +148,7 @@ export function describeCall(thread: Thread, depth: number): { kind: string; nam
 /** Describes an operand for a message. `from` is as in operators.ts. Null when it has no name. */
 function describeOperand({ closure, pc }: Frame, from: number): string | null {
   if (closure === null || from === -1) return null;
-  if (from < -1) return `upvalue '${closure.code.upvalues[-2 - from]?.name ?? '?'}'`;
+  if (from < -1) return `upvalue '${closure.code.upvalueNames[-2 - from] ?? '?'}'`;
   const found = describeRegister(closure.code, from, pc - 1);
   return found && `${found.kind} '${found.name}'`;
 }

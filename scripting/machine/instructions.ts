@@ -8,7 +8,7 @@ import { Bytes } from './sizes.js';
 import { Table } from './table.js';
 import { Finish, type Frame, type Thread } from './thread.js';
 import { HOST_ROOM } from './value-stack.js';
-import { Closure, NativeFunction, Upvalue } from './values.js';
+import { Closure, NativeFunction, type Upvalue } from './values.js';
 
 /** As `Machine.call`, for the instruction `call`: faster, as no metamethod waits for the results. */
 export function startCall(machine: Machine, thread: Thread, func: number, wanted: number): boolean {
@@ -89,10 +89,14 @@ export function setList(machine: Machine, thread: Thread, at: number, i: Instruc
 export function makeClosure(thread: Thread, parent: Closure, base: number, child: number): Closure {
   thread.machine.allocate(Bytes.closure);
   const code = parent.code.children[child] as Closure['code'];
-  const upvalues = code.upvalues.map(({ inStack, index }) => {
-    const shared = inStack ? thread.findUpvalue(base + index) : parent.upvalues[index];
-    return shared ?? new Upvalue([undefined], 0);
-  });
+  const sources = code.upvalues;
+  const upvalues = new Array<Upvalue>(sources.length);
+  for (let n = 0; n < sources.length; n++) {
+    const source = sources[n] as number;
+    // The upvalue for the globals stays empty: instructions use `environment` instead.
+    if (source >= 0) upvalues[n] = thread.findUpvalue(base + source);
+    else if (n !== code.environmentIndex) upvalues[n] = parent.upvalues[~source] as Upvalue;
+  }
   return new Closure(code, parent.environment, upvalues);
 }
 

@@ -36,6 +36,14 @@ const LOOK_BYTES = 8 * 1024 * 1024;
 const BYTES_PER_TICK_BITS = 6;
 /** Length of the longest string that scripts can make, in bytes. */
 const MAX_STRING = 2 ** 28;
+/** A main thread with more stack slots or frames than these is not kept for the next script. */
+const MAX_KEPT_STACK = 512;
+const MAX_KEPT_FRAMES = 256;
+/**
+ * Nor is one that has run so many scripts. It thus stays in V8's young generation, where writing to a register or a
+ * frame makes no work for the garbage collector.
+ */
+const RUNS_OF_THREAD = 64;
 
 /** See `ScriptHost.tick` in engine.ts. */
 export type Tick = () => boolean;
@@ -44,7 +52,7 @@ export class Machine {
   readonly globals = new Table();
   /** The metatable of all strings. Other basic types have none. */
   stringMetatable: Table | null = null;
-  readonly main: Thread;
+  main: Thread;
   /** The running thread. */
   thread: Thread;
   /** Decreases with each loop iteration and call. Below zero, `tick` is called. */
@@ -292,10 +300,18 @@ export class Machine {
   /** Prepares for a new script, whose function must be pushed next as the first value of `main`. */
   begin(): void {
     this.runs = (this.runs + 1) & 0x3fff_ffff;
-    this.thread = this.main;
     this.main.status = 'running';
     this.budget = this.interval;
     this.bytesSinceCheck = 0;
+  }
+
+  /** Drops the values of a script that has ended. */
+  end(): void {
+    const { main } = this;
+    main.reset();
+    const isLarge = main.stack.length > MAX_KEPT_STACK || main.frames.length > MAX_KEPT_FRAMES;
+    if (isLarge || this.runs % RUNS_OF_THREAD === 0) this.main = new Thread(this);
+    this.thread = this.main;
   }
 
   /**

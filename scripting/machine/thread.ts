@@ -41,10 +41,6 @@ export const Finish = {
 /** Returned by a native function in place of a number of results when it has called Lua or paused. */
 export const PENDING = -1;
 
-/** Stack slots and frames kept for the next script. */
-const MAX_KEPT_STACK = 512;
-const MAX_KEPT_FRAMES = 256;
-
 /** Maximum number of calls in progress in a thread. */
 const MAX_CALLS = 20_000;
 /** Maximum nesting of calls from native functions into Lua, which the C stack limits in Valkey. */
@@ -105,7 +101,8 @@ export class Thread extends ValueStack {
   status: ThreadStatus = 'suspended';
   /** The thread that resumed this coroutine and waits for it. */
   resumer: Thread | null = null;
-  private readonly open: Upvalue[] = [];
+  /** The upvalues that are still on the stack, by stack index. */
+  private readonly open: (Upvalue | undefined)[] = [undefined];
   private ownAddress = 0;
 
   constructor(machine: Machine) {
@@ -222,39 +219,24 @@ export class Thread extends ValueStack {
   /** Returns the upvalue for a register. All closures that use the register share it. */
   findUpvalue(index: number): Upvalue {
     const { open } = this;
-    let at = open.length - 1;
-    for (; at >= 0; at--) {
-      const each = open[at];
-      if (each === undefined || each.index < index) break;
-      if (each.index === index) return each;
-    }
-    const made = new Upvalue(this.stack, index);
-    for (let i = open.length; i > at + 1; i--) open[i] = open[i - 1] as Upvalue;
-    open[at + 1] = made;
-    return made;
+    while (open.length <= index) open.push(undefined);
+    open[index] ??= new Upvalue(this.stack, index);
+    return open[index];
   }
 
   /** Detaches the upvalues of all registers from `level` on, which then have their own copies of the values. */
   closeUpvalues(level: number): void {
     const { open } = this;
-    while (open.length > 0 && (open[open.length - 1] as Upvalue).index >= level) {
-      (open.pop() as Upvalue).close();
-    }
+    while (open.length > level) open.pop()?.close();
   }
 
-  /** Clears the thread for the next script, and keeps its memory unless there is much. */
+  /** Clears the thread for the next script. */
   reset(): void {
     this.closeUpvalues(0);
-    const { stack } = this;
-    if (stack.length > MAX_KEPT_STACK) stack.length = MAX_KEPT_STACK;
+    const { stack, claimed } = this;
     // For so few slots, a loop is faster than `fill`.
-    const end = Math.min(this.claimed, stack.length);
-    for (let i = 0; i < end; i++) stack[i] = undefined;
+    for (let i = 0; i < claimed; i++) stack[i] = undefined;
     this.claimed = 0;
-    if (this.frames.length > MAX_KEPT_FRAMES) {
-      this.frames.length = MAX_KEPT_FRAMES;
-      (this.frames.at(-1) as Frame).next = null;
-    }
     this.cutTo(0);
     this.top = 1;
     this.base = 0;

@@ -11,7 +11,7 @@ export class Registers {
 
   constructor({ children }: Code) {
     const upvalues = children.flatMap((child) => child.upvalues);
-    this.captured = new Set(upvalues.filter(({ inStack }) => inStack).map(({ index }) => index));
+    this.captured = new Set(upvalues.filter((source) => source >= 0));
   }
 
   /** A register, to read or to assign. */

@@ -293,3 +293,37 @@ t.test('powers of ten are exact, as constants, at runtime and in math.pow', asyn
   engine.start(engine.compile(script, 'user_script'), []);
   t.equal(engine.result, '');
 });
+
+t.test('closures keep their variables through many later scripts, deep ones too', async (t) => {
+  const engine = protectedEngine();
+  const make = engine.compile(
+    `local counters = {}
+    local function nest(depth)
+      local unused, n, step = 0, depth, 2
+      if depth > 0 then nest(depth - 1) end
+      for i = 1, 2 do
+        counters[#counters + 1] = function() return (function() n = n + step * i return n end)() end
+      end
+    end
+    nest(...)
+    return function() counters[#counters - 1]() return coroutine.running() or counters[#counters]() end`,
+    'user_script',
+  );
+  const depths = Array.from({ length: 150 }, (_, i) => (i % 100 === 7 ? 1000 : i % 5));
+  const run = (closure, args: number[]) => engine.start(closure, args) && engine.result;
+  const counters = depths.map((depth) => run(make, [depth]));
+  for (const added of [6, 12]) {
+    t.strictSame(
+      counters.map((counter) => run(counter, [])),
+      depths.map((depth) => depth + added),
+    );
+  }
+});
+
+t.test('a script that was deep does not leave its stack behind', async (t) => {
+  const engine = protectedEngine();
+  const script = 'local function f(n) return n > 0 and 1 + f(n - 1) or 0 end return f(10000)';
+  engine.start(engine.compile(script, 'user_script'), []);
+  const { frames, stack } = engine.machine.thread;
+  t.strictSame([engine.result, frames.length <= 256, stack.length <= 512], [10_000, true, true]);
+});
