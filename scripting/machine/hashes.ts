@@ -1,12 +1,12 @@
-/** The hash functions of Valkey's Lua. They decide the order of `pairs`. */
+/** The hash functions of Valkey's Lua. They decide the order of `pairs`. V8 need not box their signed results. */
 
 const DOUBLE = new Float64Array(1);
 const HALVES = new Uint32Array(DOUBLE.buffer);
 
-/** The hash of a double other than 0: the sum of its halves, as an unsigned 32-bit number. */
+/** The hash of a double other than 0: the sum of its halves, as a 32-bit number. */
 export function hashNumber(value: number): number {
   DOUBLE[0] = value;
-  return ((HALVES[0] ?? 0) + (HALVES[1] ?? 0)) >>> 0;
+  return ((HALVES[0] ?? 0) + (HALVES[1] ?? 0)) | 0;
 }
 
 function mixed(k: number): number {
@@ -38,5 +38,5 @@ export function hashString(text: string): number {
   hash ^= length;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return hash ^ (hash >>> 16);
 }

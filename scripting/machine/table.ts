@@ -5,7 +5,7 @@
  * where it says, and `pairs` goes through the array part, then the nodes by position. So nodes are placed as in 5.1:
  * at a main position by hash; after a collision in the last free node, unless the other key is not in its own main
  * position, which then moves instead. When no node is free, both parts are resized: the array part gets the largest
- * power of two of which more than half is in use. Only the lookup differs. It scans up to eight nodes; larger tables
+ * power of two of which more than half is in use. Only the lookup differs. It scans small tables; larger ones
  * have a `Map` from key to node, since a JavaScript string cannot carry its 5.1 hash.
  *
  * As in 5.1, a key set to nil keeps its node until the next resize.
@@ -21,6 +21,8 @@ import { Userdata } from './values.js';
 
 /** Up to this many nodes, a scan is faster than a Map. */
 const SCANNED_NODES = 8;
+/** A table of up to twice as many gets its Map only after so many scans: most are options that are read once. */
+const SCANS_BEFORE_INDEX = 64;
 
 const NO_KEYS: LuaValue[] = [];
 const NO_HASHES: number[] = [];
@@ -133,6 +135,7 @@ export class Table {
   /** No node at or after this position is free. */
   private lastFree = 0;
   private index: Map<LuaValue, number> | null = null;
+  private scans = 0;
   /** Node of the last key that `positionAfter` found, as the next call usually asks about it. */
   private walked = 0;
   private ownAddress = 0;
@@ -227,8 +230,15 @@ export class Table {
     if (this.index !== null) return this.index.get(key) ?? -1;
     const keys = this.keys;
     if (key === undefined) return -1;
+    if (keys.length > SCANNED_NODES && ++this.scans > SCANS_BEFORE_INDEX) this.makeIndex();
     for (let i = 0; i < keys.length; i++) if (keys[i] === key) return i;
     return -1;
+  }
+
+  private makeIndex(): void {
+    const index = new TextMap<LuaValue, number>();
+    for (const [node, key] of this.keys.entries()) if (key !== undefined) index.set(key, node);
+    this.index = index;
   }
 
   /** The length `#t`: an n with t[n] not nil and t[n+1] nil, found in the same way as in 5.1. */
@@ -367,7 +377,7 @@ export class Table {
   private mainPosition(key: LuaValue, hash: number): number {
     const size = this.keys.length;
     if (typeof key === 'string' || typeof key === 'boolean') return hash & (size - 1);
-    return hash % ((size - 1) | 1);
+    return (hash >>> 0) % ((size - 1) | 1);
   }
 
   /** Resizes both parts to the best sizes for the present keys and `extra`. */
@@ -433,7 +443,7 @@ export class Table {
     this.values = nils(size, undefined);
     this.hashes = zeros(size, 0);
     this.lastFree = size;
-    this.index = size > SCANNED_NODES ? new TextMap() : null;
+    this.index = size > 2 * SCANNED_NODES ? new TextMap() : null;
   }
 }
 

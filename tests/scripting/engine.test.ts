@@ -9,10 +9,11 @@ import { protectGlobals } from '../../scripting/library/globals.js';
 import { LuaEngine, listOf } from '../../scripting/lua-engine.js';
 import { type Code, Op } from '../../scripting/machine/code.js';
 import { LineStepper, localsOf } from '../../scripting/machine/stepper.js';
+import { Table } from '../../scripting/machine/table.js';
 import { protectedEngine } from '../helpers/lua-engine.js';
 import { randomProgram, tableProgram } from '../helpers/lua-programs.js';
 import { readCorpus } from '../helpers/record-corpus.js';
-import { seeded } from '../helpers/seeded.js';
+import { oneOf, seeded } from '../helpers/seeded.js';
 import { slowTest } from '../helpers/slow.js';
 
 /** An engine that pauses its script at every tick, at most `pauses` times. */
@@ -326,4 +327,20 @@ t.test('a script that was deep does not leave its stack behind', async (t) => {
   engine.start(engine.compile(script, 'user_script'), []);
   const { frames, stack } = engine.machine.thread;
   t.strictSame([engine.result, frames.length <= 256, stack.length <= 512], [10_000, true, true]);
+});
+
+t.test('a table finds the keys that a Map finds, at every size and age', async (t) => {
+  const random = seeded(t);
+  for (const range of [8, 9, 12, 16, 17, 24, 40]) {
+    const [table, model] = [new Table(), new Map()];
+    const keys = Array.from({ length: range }, (_, n) => (n % 3 === 0 ? -n / 7 : `key:${n}`));
+    let wrong = 0;
+    for (let step = 0; step < 2000; step++) {
+      const [key, value] = [oneOf(random, keys), random.int(4) === 0 ? undefined : step];
+      if (table.get(key) !== model.get(key)) wrong++;
+      table.set(key, value);
+      model.set(key, value);
+    }
+    t.equal(wrong, 0, `${range} keys`);
+  }
 });
