@@ -23,7 +23,6 @@ import {
 import { ReplyWriter } from '../../protocol/reply.js';
 import { Request } from '../../protocol/request.js';
 import { LuaError } from '../../scripting/engine.js';
-import type { Machine } from '../../scripting/machine/machine.js';
 import { formatGeneral } from '../../scripting/machine/numbers.js';
 import { Table } from '../../scripting/machine/table.js';
 import type { Thread } from '../../scripting/machine/thread.js';
@@ -102,15 +101,16 @@ export class ScriptCalls {
   private readonly reply: ReplyWriter;
   private readonly args = new GrowingBytes(BUFFER_BYTES);
   private failed = false;
-  /** The Lua machine of the script. */
-  private machine: Machine | null = null;
+  /** The Lua thread that gets the reply. */
+  private thread: Thread | null = null;
   private readonly readReply = (bytes: Buffer, start: number, end: number): LuaValue => {
     if (this.run?.watcher?.wantsCalls) this.run.watcher.replied(bytes, start, end);
     this.parts.clients.tracer?.scriptCalled(this.client, this.request, bytes.subarray(start, end));
     this.failed = ReplyReader.isError(bytes, start);
     if (this.failed) return errorTable(ReplyReader.errorOf(bytes, start, end));
-    this.machine?.allocate(ReplyReader.memoryOf(bytes, start, end));
-    return this.reader.read(bytes, start);
+    this.thread?.machine.allocate(ReplyReader.memoryOf(bytes, start, end));
+    // Most writes are statements, which drop their results.
+    return this.thread?.frame.wanted === 0 ? undefined : this.reader.read(bytes, start);
   };
 
   constructor(context: ServerContext, parts: ScriptCallsParts) {
@@ -148,7 +148,7 @@ export class ScriptCalls {
 
   end(): void {
     this.run = null;
-    this.machine = null;
+    this.thread = null;
     this.client.origin = this.client;
     this.args.empty();
   }
@@ -183,7 +183,7 @@ export class ScriptCalls {
 
   /** Returns the reply of a command to the script. */
   private answer(thread: Thread, raises: boolean): number {
-    this.machine = thread.machine;
+    this.thread = thread;
     const value = this.reply.consume(this.readReply);
     return this.failed ? this.fail(thread, value, raises) : thread.answer(value);
   }

@@ -44,6 +44,11 @@ const CALLS: readonly string[] = [
   `${SHOW} local ok, e = xpcall(function() redis.call('nosuch') end, show) return e`,
   "redis.call('set', 'big', string.rep('x', 17000)) return #redis.call('get', 'big')",
   "return redis.call('get', 'big')",
+  "redis.call('lpush', 's', 'dropped') return 1",
+  "redis.pcall('lpush', 's', 'dropped') redis.call('incr', 'n') return redis.call('incr', 'n')",
+  "local a, b = redis.call('get', 'n') local c = (redis.call('get', 'n')) return {a, type(b), c}",
+  "pcall(redis.call, 'incr', 'n') return {pcall(redis.call, 'incr', 'n')}",
+  "return setmetatable({}, {__call = function(_, ...) return redis.call(...) end})('get', 'n')",
   "redis.call('rpush', 'l', unpack({1, 2, 3})) return redis.call('lrange', 'l', 0, -1)",
 ];
 
