@@ -8,6 +8,7 @@
  * Source: A. Appleby, MurmurHash2, 64-bit version (public domain).
  */
 import type { ViewedBytes } from '../../protocol/bytes/byte-views.js';
+import { HAS_FAST_BIGINT } from '../../protocol/bytes/runtime.js';
 import type { BlockMixer } from './block-mixer.js';
 
 /** Bits of the hash that are the register's index. */
@@ -45,6 +46,28 @@ function wordAt(bytes: Uint8Array, at: number, end: number): number {
   return word;
 }
 
+/** The hash of `mixBlocks`, and its halves. Unused between calls. */
+const HASH = new BigUint64Array(1);
+const HALVES = new Int32Array(HASH.buffer);
+const MIN_BIGINT_BYTES = HAS_FAST_BIGINT ? 16 : Number.POSITIVE_INFINITY;
+
+/**
+ * Mixes the 8-byte blocks from `start` to `end` into `HASH`.
+ *
+ * V8 keeps these BigInts in registers as long as `asUintN` cuts each result. A helper function, a named multiplier or
+ * `getBigUint64` makes Node 20 at least three times slower.
+ */
+function mixBlocks(view: DataView, start: number, end: number): void {
+  for (let at = start; at < end; at += 8) {
+    const halves = (BigInt(view.getInt32(at + 4, true)) << 32n) | BigInt(view.getUint32(at, true));
+    const first = BigInt.asUintN(64, BigInt.asUintN(64, halves) * 0xc6a4_a793_5bd1_e995n);
+    const second = BigInt.asUintN(64, first ^ (first >> 47n));
+    const block = BigInt.asUintN(64, second * 0xc6a4_a793_5bd1_e995n);
+    const mixed = BigInt.asUintN(64, (HASH[0] as bigint) ^ block);
+    HASH[0] = BigInt.asUintN(64, mixed * 0xc6a4_a793_5bd1_e995n);
+  }
+}
+
 /** Hashes element `bytes[start, end)`. Returns `register | value << INDEX_BITS`. */
 export function hashElement(
   bytes: ViewedBytes,
@@ -62,6 +85,13 @@ export function hashElement(
   if (mixed) {
     low = mixed.getInt32(0, true);
     high = mixed.getInt32(4, true);
+    at = whole;
+  } else if (view && whole - at >= MIN_BIGINT_BYTES) {
+    HALVES[0] = low;
+    HALVES[1] = high;
+    mixBlocks(view, at, whole);
+    low = HALVES[0];
+    high = HALVES[1];
     at = whole;
   }
   for (; at < whole; at += 8) {

@@ -37,7 +37,8 @@ t.test('hashElement agrees with the published hash for elements of every length'
   const random = seeded(t);
   const wrong: string[] = [];
   for (let i = 0; i < 20_000; i++) {
-    const bytes = randomBytes(random, 50);
+    const plain = randomBytes(random, 50).map((byte) => (i % 3 === 0 ? -(byte & 1) : byte));
+    const bytes = i % 2 === 0 ? plain : withView(plain);
     const start = random.int(8);
     const end = start + random.int(42);
     const place = hashElement(bytes, start, end);
