@@ -4,7 +4,7 @@
  * A double approximates such a number to within a few thousand, and 32-bit arithmetic gives its lower word exactly.
  * Together they determine it.
  */
-import { parseSafeInteger, writeDigits, writeInteger } from './numbers.js';
+import { parseSafeInteger, writeInteger, writeNineDigits } from './numbers.js';
 
 const ZERO = 0x30;
 const MINUS = 0x2d;
@@ -97,9 +97,16 @@ export function writeInt64Text(rounded: number, low: number, into: Uint8Array, a
   const rest = (Math.imul(sign, low) - Math.imul(billions, BILLION)) | 0;
   // The estimate of the billions may be off by one.
   const carry = Number(rest >= BILLION) - Number(rest < 0);
-  const middle = writeInteger(sign * (billions + carry), into, at);
-  writeDigits((rest - carry * BILLION) | 0, into, middle, middle + 9);
-  return middle + 9;
+  const top = ((billions + carry) / BILLION) | 0;
+  const middle = (billions + carry - top * BILLION) | 0;
+  let end = at;
+  if (sign < 0) into[end++] = MINUS;
+  if (top === 0) end = writeInteger(middle, into, end);
+  else {
+    into[end] = ZERO + top;
+    end = writeNineDigits(middle, into, end + 1);
+  }
+  return writeNineDigits((rest - carry * BILLION) | 0, into, end);
 }
 
 /** Whether a text is an int64 in canonical form. */

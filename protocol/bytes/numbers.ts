@@ -139,17 +139,28 @@ export function writeInteger(value: number, into: Uint8Array, at: number): numbe
   const upper = Math.floor(value / BILLION);
   const middle = at + digitsOf(upper);
   writeDigits(upper | 0, into, at, middle);
-  writeDigits((value - upper * BILLION) | 0, into, middle, middle + 9);
-  return middle + 9;
+  return writeNineDigits((value - upper * BILLION) | 0, into, middle);
 }
 
-/** The four digits of a number below 10,000, as a little-endian word. */
-function fourDigits(value: number): number {
-  const hundreds = (value / 100) | 0;
-  const pairs = hundreds | ((value - Math.imul(hundreds, 100)) << 16);
-  // Divides both pairs by ten: 103 / 1024 is close enough below 100.
-  const tens = (Math.imul(pairs, 103) >> 10) & 0x000f_000f;
-  return tens | ((pairs - Math.imul(tens, 10)) << 8) | 0x3030_3030;
+/** The three digits of each number below 1,000, as the upper bytes of a little-endian word. */
+const TRIPLES = new Int32Array(1000);
+for (let n = 0; n < 1000; n++) {
+  TRIPLES[n] = ((n / 100) << 8) | (((n / 10) % 10) << 16) | ((n % 10) << 24) | 0x3030_3000;
+}
+
+/** As `writeDigits`, for an integer below a billion, in half the time. Returns the offset after its nine digits. */
+export function writeNineDigits(value: number, into: ViewedBytes, at: number): number {
+  const { view } = into;
+  if (view === undefined) writeDigits(value, into, at, at + 9);
+  else {
+    const thousands = (value / 1000) | 0;
+    const millions = (value / 1_000_000) | 0;
+    const middle = TRIPLES[(thousands - Math.imul(millions, 1000)) | 0] as number;
+    view.setInt32(at + 5, TRIPLES[(value - Math.imul(thousands, 1000)) | 0] as number, true);
+    view.setInt32(at + 2, middle, true);
+    view.setInt32(at, ((TRIPLES[millions] as number) >> 8) | ((middle >> 8) << 24), true);
+  }
+  return at + 9;
 }
 
 /** Fills `into[start, end)` with the last digits of an integer of 31 bits. */
@@ -157,9 +168,10 @@ export function writeDigits(value: number, into: ViewedBytes, start: number, end
   const { view } = into;
   let rest = value | 0;
   let at = end;
-  for (; view !== undefined && at - start >= 4; at -= 4) {
-    const quotient = (rest / 10_000) | 0;
-    view.setInt32(at - 4, fourDigits((rest - Math.imul(quotient, 10_000)) | 0), true);
+  // The lowest byte of each word is overwritten by the next digit.
+  for (; view !== undefined && at - start > 3; at -= 3) {
+    const quotient = (rest / 1000) | 0;
+    view.setInt32(at - 4, TRIPLES[(rest - Math.imul(quotient, 1000)) | 0] as number, true);
     rest = quotient;
   }
   while (at > start) {

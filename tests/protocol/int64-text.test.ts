@@ -46,6 +46,23 @@ t.test('an int64 is parsed, stored and printed exactly', async (t) => {
   );
 });
 
+t.test('an integer is printed exactly between its neighbors, with or without a view', async (t) => {
+  const repeated = Array.from({ length: 1000 }, (_, n) => BigInt(n) * 1_001_001_001_001_001n);
+  const values = [...integers(t), ...repeated].filter((one) => BigInt.asIntN(64, one) === one);
+  for (const into of [Buffer.alloc(24), withView(Buffer.alloc(24))]) {
+    const isWrong = (value: bigint) => {
+      const end = writeInt64Text(
+        Number(value),
+        Number(BigInt.asIntN(32, value)),
+        into.fill('.'),
+        2,
+      );
+      return end !== `..${value}`.length || `${into}` !== `..${value}`.padEnd(24, '.');
+    };
+    t.equal(values.find(isWrong), undefined);
+  }
+});
+
 t.test('only canonical text is an int64', async (t) => {
   const digits = '1234567890123456789';
   const damaged = [...digits].flatMap((_, i) =>
