@@ -11,6 +11,9 @@ import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 const NARROW_BITS = 41;
 const LOW_BITS = 32;
 
+/** `2 ** n` up to `NARROW_BITS`. V8 computes the operator with a slow call, unless `n` is a constant. */
+const twoTo = (n: number): number => (n < 31 ? 1 << n : (1 << (n - 30)) * 2 ** 30);
+
 /** A type of BITFIELD, e.g. `i8` or `u63`. */
 export interface IntegerType {
   readonly signed: boolean;
@@ -38,7 +41,7 @@ function readNarrow({ bytes, start, end }: BitString, offset: number, bits: numb
   let value = 0;
   for (let at = first; at <= last; at++)
     value = value * 256 + (at < end ? (bytes[at] as number) : 0);
-  return Math.floor(value / 2 ** (7 - (lastBit & 7))) % 2 ** bits;
+  return Math.floor(value / twoTo(7 - (lastBit & 7))) % twoTo(bits);
 }
 
 /** Writes the lowest `bits` bits, at most 41, of an unsigned number from bit `offset` on. */
@@ -53,7 +56,7 @@ function writeNarrow(string: BitString, offset: number, bits: number, value: num
     const taken = Math.min(left, 8 - below);
     const mask = ((1 << taken) - 1) << below;
     bytes[at] = ((bytes[at] as number) & ~mask) | (((rest % 256) << below) & mask);
-    rest = Math.floor(rest / 2 ** taken);
+    rest = Math.floor(rest / twoTo(taken));
     left -= taken;
     end -= taken;
   }
@@ -64,7 +67,7 @@ export function readInteger(string: BitString, offset: number, type: IntegerType
   const { signed, bits } = type;
   if (bits <= NARROW_BITS) {
     const value = readNarrow(string, offset, bits);
-    return signed && value >= 2 ** (bits - 1) ? value - 2 ** bits : value;
+    return signed && value >= twoTo(bits - 1) ? value - twoTo(bits) : value;
   }
   const high = readNarrow(string, offset, bits - LOW_BITS);
   const low = readNarrow(string, offset + bits - LOW_BITS, LOW_BITS);
@@ -81,7 +84,7 @@ export function writeInteger(
 ): void {
   if (bits <= NARROW_BITS) {
     const number = Number(value);
-    return writeNarrow(string, offset, bits, number < 0 ? number + 2 ** bits : number);
+    return writeNarrow(string, offset, bits, number < 0 ? number + twoTo(bits) : number);
   }
   const pattern = BigInt.asUintN(bits, BigInt(value));
   writeNarrow(string, offset, bits - LOW_BITS, Number(pattern >> 32n));
@@ -134,7 +137,7 @@ export function valueToSet(
 /** Whether an integer is in the range of a type of up to 41 bits; false for longer types. */
 function holds({ signed, bits }: IntegerType, value: number): boolean {
   if (bits > NARROW_BITS) return false;
-  const limit = 2 ** (signed ? bits - 1 : bits);
+  const limit = twoTo(signed ? bits - 1 : bits);
   return value < limit && value >= (signed ? -limit : 0);
 }
 
