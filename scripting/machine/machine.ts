@@ -37,7 +37,7 @@ const BYTES_PER_TICK_BITS = 6;
 /** Length of the longest string that scripts can make, in bytes. */
 const MAX_STRING = 2 ** 28;
 /** A main thread with more stack slots or frames than these is not kept for the next script. */
-const MAX_KEPT_STACK = 512;
+const MAX_KEPT_STACK = 8192;
 const MAX_KEPT_FRAMES = 256;
 /**
  * Nor is one that has run so many scripts. It thus stays in V8's young generation, where writing to a register or a
