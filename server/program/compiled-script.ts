@@ -14,18 +14,20 @@ import { IS_EXECUTABLE, ownPath, readOwnFile } from '../context/own-files.js';
 export interface CompiledScript {
   readonly script: vm.Script;
   /**
-   * Keeps the code that has been compiled by now, if there is none yet. To be called once everything has run that is
-   * usually needed.
+   * Keeps the code that has been compiled by now, unless that of as many commands was found. To be called once everything
+   * has run that is usually needed.
+   *
+   * @param commands - How many different ones have run. The code that was found is always part of the new one.
    */
-  keep(): void;
-  /** Keeps the code of startup alone, if there is none yet. A later `keep` replaces it, also in another process. @internal */
-  keepDraft(): void;
+  keep(commands?: number): void;
   /** Whether `keep` would try to write. @internal */
-  isWanted(): boolean;
+  wants(commands: number): boolean;
   /** As `keep`, for a process that may end at any time and without notice, as vitest ends its workers. */
   keepSoon(): void;
 }
 
+/** The code of more commands would slow down each startup. @internal */
+export const ENOUGH_COMMANDS = 16;
 /** Each write has more of the code that tests use. In ms after the one before. */
 const WRITE_DELAYS_MS = [20, 100, 500];
 
@@ -41,18 +43,17 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
   const script = new vm.Script(text, { filename: path, ...(kept && { cachedData: kept.code }) });
   // V8 refuses what another version of it has written.
   const used = script.cachedDataRejected === false ? kept : undefined;
-  let isWanted = (used === undefined || used.isDraft) && !IS_EXECUTABLE;
-  let draftBytes = used?.code.length ?? 0;
-  const keep = () => {
-    isWanted &&= writeCode(`${path}${suffix}`, script, FINAL, draftBytes) > 0;
-  };
-  const keepDraft = () => {
-    if (!isWanted || draftBytes > 0) return;
-    draftBytes = writeCode(`${path}${suffix}`, script, DRAFT, 0);
-    isWanted = draftBytes > 0;
+  const foundCommands = used?.commands ?? -1;
+  let keptBytes = used?.code.length ?? 0;
+  let mayWrite = !IS_EXECUTABLE;
+  const wants = (commands: number) => mayWrite && commands > foundCommands;
+  const keep = (commands = ENOUGH_COMMANDS) => {
+    if (!wants(commands)) return;
+    keptBytes = writeCode(`${path}${suffix}`, script, commands, keptBytes);
+    mayWrite = keptBytes > 0;
   };
   const keepAfter = ([delayMs, ...later]: readonly number[]) => {
-    if (!isWanted || delayMs === undefined) return;
+    if (!wants(ENOUGH_COMMANDS) || delayMs === undefined) return;
     const write = () => {
       keep();
       keepAfter(later);
@@ -62,25 +63,24 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
   const keepSoon = () => {
     keepAfter(WRITE_DELAYS_MS);
   };
-  return { script, keep, keepDraft, keepSoon, isWanted: () => isWanted };
+  return { script, keep, keepSoon, wants };
 }
 
 /**
  * V8 notices neither damage nor code of the same version for another system, and would crash: so a digest of the code
- * and of Node's build stands before the code. Windows and WSL, or a host and its container, may share `node_modules`.
+ * and of Node's build comes first. Windows and WSL, or a host and its container, may share `node_modules`. One byte with
+ * the number of commands follows, and then the code.
  */
 const DIGEST_BYTES = 20;
-/** The byte between the digest and the code. */
-const [DRAFT, FINAL] = [0, 1];
 const BUILD = JSON.stringify([process.platform, process.arch, process.versions, process.config]);
 const digestOf = (code: Buffer) => createHash('sha1').update(BUILD).update(code).digest();
 
-function readCode(name: string): { code: Buffer; isDraft: boolean } | undefined {
+function readCode(name: string): { code: Buffer; commands: number } | undefined {
   try {
     const file = readOwnFile(name);
     const code = file.subarray(DIGEST_BYTES + 1);
     const isWhole = digestOf(code).equals(file.subarray(0, DIGEST_BYTES));
-    return isWhole ? { code, isDraft: file[DIGEST_BYTES] === DRAFT } : undefined;
+    return isWhole ? { code, commands: file[DIGEST_BYTES] as number } : undefined;
   } catch {
     return undefined;
   }
@@ -92,14 +92,14 @@ function readCode(name: string): { code: Buffer; isDraft: boolean } | undefined 
  * @param leastBytes - Less code is not written: V8 discards that of functions that have not run for long.
  * @returns The size of the code that was written, or 0.
  */
-function writeCode(path: string, script: vm.Script, kind: number, leastBytes: number): number {
+function writeCode(path: string, script: vm.Script, commands: number, leastBytes: number): number {
   const temporary = `${path}.${process.pid}.${threadId}`;
   try {
     // Collecting the code takes long, which a read-only package would pay at each start.
     accessSync(dirname(path), constants.W_OK);
     const code = script.createCachedData();
     if (code.length < leastBytes) return 0;
-    writeFileSync(temporary, Buffer.concat([digestOf(code), Buffer.of(kind), code]));
+    writeFileSync(temporary, Buffer.concat([digestOf(code), Buffer.of(commands), code]));
     renameSync(temporary, path);
     return code.length;
   } catch {

@@ -26,7 +26,6 @@ import {
   warnOfPermissions,
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
-import type { ServerContext } from '../context/context.js';
 import { StartRefused, StartupFailure } from '../context/failures.js';
 import { PROGRAM_NAME } from '../context/own-files.js';
 import { fitThreadPool } from '../context/thread-pool.js';
@@ -81,7 +80,7 @@ export type Outcome = 'serving' | 'ended' | 'shards';
 export async function run(
   given: readonly string[],
   launch: Launch,
-  onServing?: (context: ServerContext) => void,
+  onServing?: (server: Server) => void,
 ): Promise<Outcome> {
   if (isInit(given)) {
     process.exitCode = await init(given.slice(1));
@@ -124,7 +123,7 @@ export async function run(
   if (server === null) return 'ended';
   startLogThread?.();
   if (config.isShardNode && server.cluster !== null) answerSupervisor(server, server.cluster);
-  onServing?.(server.context);
+  onServing?.(server);
   return 'serving';
 }
 

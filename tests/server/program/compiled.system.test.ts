@@ -102,6 +102,11 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     readFileSync(join(folder, name)).equals(ofRequests),
     'the next startup accepts and leaves it',
   );
+  whileServing = async (wire) => {
+    await Promise.all(['HGETALL', 'SMEMBERS', 'LLEN'].map((command) => wire.send([command, 'a'])));
+    await until(() => sizeOfCode() > ofRequests.length);
+  };
+  await t.resolves(start(), 'a server that runs more commands adds theirs');
 });
 
 t.test('exec starts its command without loading the data structures', async (t) => {
