@@ -13,6 +13,7 @@ import { gossip } from './gossip.js';
 import { growthCommands } from './growth-commands.js';
 import { growthCost } from './growth-cost.js';
 import { largeValues } from './large-values.js';
+import { latency } from './latency.js';
 import { limitedUser } from './limited-user.js';
 import { longPipelines } from './long-pipelines.js';
 import { memoryPerKey } from './memory-per-key.js';
@@ -44,6 +45,7 @@ const BENCHMARKS = {
   'memory-per-key': memoryPerKey,
   'growth-commands': growthCommands,
   'growth-cost': growthCost,
+  latency,
   pauses,
   snapshot,
   tails,
