@@ -17,8 +17,8 @@ const HANDOVER_MS = 5;
 /** After `postpone`, the thread starts when the event loop has slept for most of this time, or at the last of these checks. */
 const QUIET_MS = 100;
 const QUIET_CHECKS = 50;
-/** An empty socket or pipe takes this much without a reader, also in lines of 40 bytes. */
-const MAX_DIRECT_BYTES = 8 * 1024;
+/** An empty socket or pipe takes this much without a reader: the smallest pipe has one page. */
+const MAX_DIRECT_BYTES = 4096;
 const MAX_STARTUP_MS = 5000;
 const MAX_INTERRUPT_MS = 500;
 const LINE_FEED = 10;
