@@ -141,8 +141,6 @@ async function startCopy(t) {
 
 t.test('A running program has all of its chunks after its files are gone', async (t) => {
   const { folder, wire } = await startCopy(t);
-  // The server's timer for reading them was set before this one.
-  await wire.send(['BLPOP', 'nothing', '0.3']);
   // It may add a code cache at any time.
   renameSync(folder, `${folder}-gone`);
   rmSync(`${folder}-gone`, { recursive: true });
