@@ -46,7 +46,10 @@ export class Quiet {
       if (maxIterations-- === 0) return false;
       await loopIterations(1);
       const count = this.requests();
-      if (count !== last || this.isConnecting(startMs)) quiet = -1;
+      const isPending = count === last && this.isConnecting(startMs);
+      // The limit is for clients that never pause. A slow disk must not let a wait run through its time.
+      if (isPending) maxIterations++;
+      if (count !== last || isPending) quiet = -1;
       last = count;
     }
     return last - first < MAX_REQUESTS;

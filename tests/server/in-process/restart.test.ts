@@ -7,7 +7,9 @@ import { Redis as IORedis } from 'ioredis';
 import t from 'tap';
 import { expiring, stream } from 'valkey-ts';
 import { Redis } from 'valkey-ts/ioredis';
+import { ManualClock } from '../../../datatypes/clock.js';
 import { withoutSyncDelay } from '../../../server/in-process/replica.js';
+import { waitUntil } from '../../../server/in-process/wait.js';
 import { kept, startCluster, startServer } from '../../helpers/library.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { slowTest } from '../../helpers/slow.js';
@@ -116,6 +118,17 @@ t.test('Restarts queue up, close cancels them, and a taken port is reported', as
   await once(other.close(), 'close');
   await server.restart();
   t.equal(await call('GET', 'k'), 'v');
+});
+
+t.test('A wait on a manual clock outlasts a slow file operation', async (t) => {
+  const clock = new ManualClock();
+  // As an fsync that lasts for more iterations than the wait's limit has.
+  let iterationsLeft = 3000;
+  const count = () => --iterationsLeft > 0 && setImmediate(count);
+  setImmediate(count);
+  t.capture(process, 'getActiveResourcesInfo', () => (iterationsLeft > 0 ? ['FSReqCallback'] : []));
+  const obstacle = () => (iterationsLeft > 0 ? 'the file is not synced' : null);
+  await t.resolves(waitUntil('sync', obstacle, { clock, limitMs: 1000, movesClock: true }));
 });
 
 for (const clock of ['manual', 'system']) {
