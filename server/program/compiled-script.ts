@@ -14,20 +14,20 @@ import { IS_EXECUTABLE, ownPath, readOwnFile } from '../context/own-files.js';
 export interface CompiledScript {
   readonly script: vm.Script;
   /**
-   * Keeps the code that has been compiled by now, unless that of as many commands was found. To be called once everything
+   * Keeps the code that has been compiled by now, unless that of the same uses was found. To be called once everything
    * has run that is usually needed.
    *
-   * @param commands - How many different ones have run. The code that was found is always part of the new one.
+   * @param uses - What has run, as the bits of a byte; by default `USUAL_USE`. The code that was found is always part of the new one.
    */
-  keep(commands?: number): void;
+  keep(uses?: number): void;
   /** Whether `keep` would try to write. @internal */
-  wants(commands: number): boolean;
+  wants(uses: number): boolean;
   /** As `keep`, for a process that may end at any time and without notice, as vitest ends its workers. */
   keepSoon(): void;
 }
 
-/** The code of more commands would slow down each startup. @internal */
-export const ENOUGH_COMMANDS = 16;
+/** Any use but the standalone server's, which has the other bits. */
+const USUAL_USE = 1;
 /** Each write has more of the code that tests use. In ms after the one before. */
 const WRITE_DELAYS_MS = [20, 100, 500];
 
@@ -43,17 +43,17 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
   const script = new vm.Script(text, { filename: path, ...(kept && { cachedData: kept.code }) });
   // V8 refuses what another version of it has written.
   const used = script.cachedDataRejected === false ? kept : undefined;
-  const foundCommands = used?.commands ?? -1;
+  const foundUses = used?.uses ?? 0;
   let keptBytes = used?.code.length ?? 0;
   let mayWrite = !IS_EXECUTABLE;
-  const wants = (commands: number) => mayWrite && commands > foundCommands;
-  const keep = (commands = ENOUGH_COMMANDS) => {
-    if (!wants(commands)) return;
-    keptBytes = writeCode(`${path}${suffix}`, script, commands, keptBytes);
+  const wants = (uses: number) => mayWrite && (uses & ~foundUses) !== 0;
+  const keep = (uses = USUAL_USE) => {
+    if (!wants(uses)) return;
+    keptBytes = writeCode(`${path}${suffix}`, script, uses | foundUses, keptBytes);
     mayWrite = keptBytes > 0;
   };
   const keepAfter = ([delayMs, ...later]: readonly number[]) => {
-    if (!wants(ENOUGH_COMMANDS) || delayMs === undefined) return;
+    if (!wants(USUAL_USE) || delayMs === undefined) return;
     const write = () => {
       keep();
       keepAfter(later);
@@ -69,18 +69,18 @@ export function compileScript(name: string, text: string, suffix = '.cache'): Co
 /**
  * V8 notices neither damage nor code of the same version for another system, and would crash: so a digest of the code
  * and of Node's build comes first. Windows and WSL, or a host and its container, may share `node_modules`. One byte with
- * the number of commands follows, and then the code.
+ * the uses follows, and then the code.
  */
 const DIGEST_BYTES = 20;
 const BUILD = JSON.stringify([process.platform, process.arch, process.versions, process.config]);
 const digestOf = (code: Buffer) => createHash('sha1').update(BUILD).update(code).digest();
 
-function readCode(name: string): { code: Buffer; commands: number } | undefined {
+function readCode(name: string): { code: Buffer; uses: number } | undefined {
   try {
     const file = readOwnFile(name);
     const code = file.subarray(DIGEST_BYTES + 1);
     const isWhole = digestOf(code).equals(file.subarray(0, DIGEST_BYTES));
-    return isWhole ? { code, commands: file[DIGEST_BYTES] as number } : undefined;
+    return isWhole ? { code, uses: file[DIGEST_BYTES] as number } : undefined;
   } catch {
     return undefined;
   }
@@ -92,14 +92,14 @@ function readCode(name: string): { code: Buffer; commands: number } | undefined 
  * @param leastBytes - Less code is not written: V8 discards that of functions that have not run for long.
  * @returns The size of the code that was written, or 0.
  */
-function writeCode(path: string, script: vm.Script, commands: number, leastBytes: number): number {
+function writeCode(path: string, script: vm.Script, uses: number, leastBytes: number): number {
   const temporary = `${path}.${process.pid}.${threadId}`;
   try {
     // Collecting the code takes long, which a read-only package would pay at each start.
     accessSync(dirname(path), constants.W_OK);
     const code = script.createCachedData();
     if (code.length < leastBytes) return 0;
-    writeFileSync(temporary, Buffer.concat([digestOf(code), Buffer.of(commands), code]));
+    writeFileSync(temporary, Buffer.concat([digestOf(code), Buffer.of(uses), code]));
     renameSync(temporary, path);
     return code.length;
   } catch {

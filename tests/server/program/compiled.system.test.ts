@@ -106,7 +106,7 @@ t.test('The first start keeps compiled code, and a damaged copy of it does no ha
     await Promise.all(['HGETALL', 'SMEMBERS', 'LLEN'].map((command) => wire.send([command, 'a'])));
     await until(() => sizeOfCode() > ofRequests.length);
   };
-  await t.resolves(start(), 'a server that runs more commands adds theirs');
+  await t.resolves(start(), 'a server that uses other data types adds their code');
 });
 
 t.test('exec starts its command without loading the data structures', async (t) => {
