@@ -14,6 +14,8 @@ import { startTimer } from '../../datatypes/true-timers.js';
 const RING_BYTES = 256 * 1024;
 /** A reader that keeps up has a line before the server continues, and so before a reply or a `kill -9`. */
 const HANDOVER_MS = 5;
+/** A line that comes before the thread runs also waits for that, which usually takes 30 ms. */
+const FIRST_HANDOVER_MS = 500;
 /** After `postpone`, the thread starts when the event loop has slept for most of this time, or at the last of these checks. */
 const QUIET_MS = 100;
 const QUIET_CHECKS = 50;
@@ -145,6 +147,7 @@ export class WriterThread {
     ring.set(part.subarray(RING_BYTES - at));
     Atomics.add(words, ADDED, part.length);
     Atomics.notify(words, ADDED);
+    if (waiting === 0) Atomics.wait(words, STATE, STARTING, FIRST_HANDOVER_MS);
     if (waiting === 0 && this.state === WRITING) Atomics.wait(words, WRITTEN, added, HANDOVER_MS);
     return part.length;
   }

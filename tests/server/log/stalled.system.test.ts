@@ -135,6 +135,13 @@ t.test('a process that cannot interrupt its blocked thread kills itself', { skip
   t.notOk(existsSync(join(cwd, 'pid')));
 });
 
+t.test('a line that comes before the thread runs survives a kill', async (t) => {
+  const { port, program } = await startServing(t, []);
+  await ask(port, 'EVAL', "server.log(server.LOG_WARNING, 'first line')", '0');
+  program.process.kill('SIGKILL');
+  t.matchStrict((await program.ended()).stdout, /first line/);
+});
+
 t.test("a module's output at exit is written", async (t) => {
   const path = join(temporaryFolder(t), 'noisy.mjs');
   writeFileSync(path, NOISY_MODULE);

@@ -299,14 +299,13 @@ t.test('DEBUG PAUSE-AFTER-FORK stops a primary when it has sent all data', async
   replica.on('data', (bytes: Buffer) => {
     data += bytes.toString('latin1');
   });
-  await program.says('Process is about to stop.');
   await untilReply(async () => /\$EOF:(.{40})\r\n.*\1$/s.test(data), /true/);
   t.notMatch(program.stdout(), 'Process has been continued.');
   // The server logs before it stops, so the first signal may arrive too early.
   await untilReply(async () => {
     program.process.kill('SIGCONT');
     return program.stdout();
-  }, /Process has been continued/);
+  }, /Process is about to stop[\s\S]*Process has been continued/);
   t.equal(`${await client.send(['PING'])}`, '+PONG\r\n');
 });
 
