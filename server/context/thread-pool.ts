@@ -8,11 +8,18 @@ import { kernelFile, processLimit } from '../../datatypes/process-limits.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { taskLimit } from '../config/parameters/cgroup.js';
 
-const wantedThreads = (): number => Number(process.env.UV_THREADPOOL_SIZE) || 4;
+/** As libuv reads the variable: like `atoi`, into an unsigned number, and within 1 to 1,024. */
+const wantedThreads = (): number =>
+  Math.min(Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '4', 10) >>> 0 || 1, 1024);
+
+/** The pool belongs to the process, and a probe may fork it, so later servers do not repeat that. */
+let isStarted = false;
 
 /** In another program, whose pool this is. Does nothing unless the system allows all threads. @internal */
 export function startThreadPool(): void {
-  if (allowedTasks(wantedThreads()) === wantedThreads()) randomBytes(1, () => {});
+  if (isStarted || allowedTasks(wantedThreads()) < wantedThreads()) return;
+  isStarted = true;
+  randomBytes(1, () => {});
 }
 
 /** In the standalone server, with fewer threads if necessary. @returns False if the system allows none. @internal */
@@ -38,7 +45,8 @@ function allowedTasks(most: number): number {
     return execFileSync('/bin/sh', ['-c', script, `${most}`], { stdio: 'pipe', timeout: 1000 })
       .length;
   } catch (error) {
-    // Without a shell, or the permission to run one, nothing is known.
+    // Without a shell, the permission to run one, or enough CPU time, nothing is known.
+    if (codeOf(error) === 'ETIMEDOUT') return most;
     return (error as { stdout?: Buffer }).stdout?.length ?? (codeOf(error) === 'EAGAIN' ? 0 : most);
   }
 }

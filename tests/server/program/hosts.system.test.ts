@@ -196,6 +196,33 @@ t.test(
   },
 );
 
+t.test('the pool has the size that libuv gives it, also after a slow probe', AS_USER, async (t) => {
+  const [home, port] = [homeFor(t), await freePort()];
+  const slowShell = join(home, 'slow-shell.cjs');
+  writeFileSync(
+    slowShell,
+    `const processes = require('child_process'), { execFileSync } = processes;
+    processes.execFileSync = (file, args, options) => execFileSync('sleep', ['9'], options);`,
+  );
+  for (const [size, threads, node] of [
+    ['-1', 4000, []],
+    ['100000', 4000, []],
+    ['0', 10, []],
+    ['2.5', 12, []],
+    ['4', 20, ['-r', slowShell]],
+  ]) {
+    const program = startCommand(t, [
+      ...['env', '-u', 'NODE_OPTIONS', `UV_THREADPOOL_SIZE=${size}`, ...withThreads(threads)],
+      ...[process.execPath, ...node, join(home, 'bundle/main.js')],
+      ...['--port', `${port}`, '--dir', home],
+    ]);
+    await program.says('Ready to accept');
+    t.notMatch(program.stdout(), 'threads: raise', size);
+    program.process.kill('SIGKILL');
+    await program.ended();
+  }
+});
+
 t.test('--shards removes temporary files whose process ID is in use again', async (t) => {
   const dir = temporaryFolder(t);
   mkdirSync(join(dir, 'shard-0'));
