@@ -19,7 +19,7 @@ export function fitContainer(server: Server): void {
   const { context, maxmemory, memoryUsage } = server;
   const readLimit = limitWatcher();
   const followLimit = (): void => {
-    const limit = readLimit() ?? memoryUsage.containerLimitBytes;
+    const limit = readLimit(memoryUsage.containerLimitBytes);
     if (limit === memoryUsage.containerLimitBytes) return;
     memoryUsage.containerLimitBytes = limit;
     context.log.notice(

@@ -21,16 +21,24 @@ type ReadText = (path: string) => string;
 
 const MOUNTS = '/proc/self/mountinfo';
 
-/** Returns a function that reads the limit again, but not the mounts. Its result is null if it is short of descriptors. @internal */
-export function limitWatcher(): () => number | null {
-  const mounts = kernelFile(MOUNTS);
-  return () => {
-    let isKnown = true;
+/**
+ * Returns a function that reads the limit again, and keeps the known one if descriptors are short.
+ *
+ * It reads `memory.stat` only if the other files do not confirm the known limit. The kernel sums that file over all groups
+ * below, which can take seconds for a host's root group.
+ * @internal
+ */
+export function limitWatcher(readFile = kernelFile): (known: number) => number {
+  const mounts = (readFile(MOUNTS).match(/^.* - cgroup.*/gm) ?? []).join('\n');
+  return (known) => {
+    let isShort = false;
     const onError = (error: unknown) => {
-      isKnown &&= !/^E(MFILE|NFILE|NOMEM)$/.test(codeOf(error));
+      isShort ||= /^E(MFILE|NFILE|NOMEM)$/.test(codeOf(error));
     };
-    const limit = containerLimit((path) => (path === MOUNTS ? mounts : kernelFile(path, onError)));
-    return isKnown ? limit : null;
+    const read = (path: string) => (path === MOUNTS ? mounts : readFile(path, onError));
+    const visible = containerLimit((path) => (path.endsWith('/memory.stat') ? '' : read(path)));
+    const limit = visible === known ? known : containerLimit(read);
+    return isShort ? known : limit;
   };
 }
 

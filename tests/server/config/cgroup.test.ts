@@ -1,6 +1,10 @@
 /** The container's memory limit, from the files that each kind of host has. */
 import t from 'tap';
-import { containerLimit, taskLimit } from '../../../server/config/parameters/cgroup.js';
+import {
+  containerLimit,
+  limitWatcher,
+  taskLimit,
+} from '../../../server/config/parameters/cgroup.js';
 
 const UNLIMITED = '9223372036854771712\n';
 const newMount = (root = '/', at = '/sys/fs/cgroup') =>
@@ -78,6 +82,21 @@ t.test('the limit is the lowest enforced limit of the own group and those above 
     const files = { ...others, '/proc/self/cgroup': cgroup, '/proc/self/mountinfo': mountinfo };
     const read = (path: string) => files[path.replace('/sys/fs/cgroup/', '')] ?? '';
     t.equal(containerLimit(read), limit, name);
+  }
+});
+
+t.test('a watcher follows each limit, and reads memory.stat only for a hidden one', async (t) => {
+  for (const [name, [limit, cgroup, mountinfo, others]] of Object.entries(HOSTS)) {
+    const files = { ...others, '/proc/self/cgroup': cgroup, '/proc/self/mountinfo': mountinfo };
+    const paths = [];
+    const watch = limitWatcher((path) => {
+      paths.push(path);
+      return files[path.replace('/sys/fs/cgroup/', '')] ?? '';
+    });
+    t.equal(watch(limit), limit, name);
+    const hasReadStat = paths.some((path) => path.endsWith('memory.stat'));
+    t.equal(hasReadStat, 'memory/memory.stat' in others, name);
+    t.equal(watch(12_345), limit, name);
   }
 });
 
