@@ -166,7 +166,8 @@ export class Replies {
     this.tryToFlush();
   }
 
-  private tryToFlush(): void {
+  /** As `flush`, but logs an unexpected error. @internal */
+  tryToFlush(): void {
     this.context.attempt('while replies were sent', this.flushNow);
   }
 

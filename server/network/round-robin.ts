@@ -35,7 +35,7 @@ const IO_USEC = 8;
 const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
 export interface RoundRobinParts {
-  readonly replies: Pick<Replies, 'flush'>;
+  readonly replies: Replies;
   /** @internal */
   readonly snapshotWait: Pick<SnapshotWait, 'stopsReading'>;
   readonly executor: { readonly timing: Pick<Timing, 'lastReadMs'> };
@@ -156,7 +156,7 @@ export class RoundRobin {
 
   private next(): void {
     // Replies of the last iteration are sent before the next turns begin.
-    this.flush();
+    this.parts.replies.tryToFlush();
     this.isScheduled = false;
     if (this.iterationsWaited < this.acceptIterations) {
       this.iterationsWaited++;
@@ -191,10 +191,6 @@ export class RoundRobin {
    */
   finish(client: Client): void {
     while (client.input.awaitsTurn && !client.closed) this.runNextTurn(client);
-    this.flush();
-  }
-
-  private flush(): void {
-    this.context.attempt('while replies were sent', () => this.parts.replies.flush());
+    this.parts.replies.tryToFlush();
   }
 }
