@@ -204,6 +204,37 @@ for (const threads of ['1', '2']) {
   );
 }
 
+t.test('a stalled target holds writers, and then fails the migration', IN_CONTAINER, async (t) => {
+  const node = async (limitMib: number, ...args: string[]) => {
+    const busPort = await freePort();
+    const cluster = ['--cluster-enabled', 'yes', '--cluster-port', `${busPort}`];
+    return { busPort, ...(await start(t, limitMib, [...cluster, ...args])) };
+  };
+  const source = await node(128, '--rdb-key-save-delay', '100000');
+  const target = await node(1024);
+  await source.send('CLUSTER ADDSLOTSRANGE 0 16383');
+  await source.send(`CLUSTER MEET 127.0.0.1 ${target.port} ${target.busPort}`);
+  for (const { send } of [source, target]) await untilReply(() => send('CLUSTER INFO'), /state:ok/);
+  const [, id] = (await target.send('CLUSTER MYID')).split('\r\n');
+  await untilReply(() => source.send('CLUSTER NODES'), new RegExp(id));
+  const writer = closing(t, await connect(source.port));
+  const write = (value) =>
+    writer.pipeline(Array.from({ length: 2000 }, (_, i) => ['SET', `${i}`, value]));
+  await write(randomBytes(20_000));
+  const migrations = () => source.send('CLUSTER GETSLOTMIGRATIONS');
+  t.equal(await source.send(`CLUSTER MIGRATESLOTS SLOTSRANGE 0 16383 NODE ${id}`), '+OK\r\n');
+  await untilReply(migrations, /snapshotting/);
+  target.program.process.kill('SIGSTOP');
+  const written = write('new');
+  await untilReply(() => source.send('CLIENT LIST'), /flags=b/);
+  t.strictSame(new Set((await written).map(String)), new Set(['+OK\r\n']));
+  t.match(await migrations(), /failed/);
+  t.match(source.program.stdout(), 'writers have waited 5 seconds');
+  t.equal(await source.send('GET 1999'), '$3\r\nnew\r\n');
+  target.program.process.kill('SIGCONT');
+  await untilReply(() => target.send('DBSIZE'), /^:0\r/);
+});
+
 const MEASURES = { skip: IN_CONTAINER.skip || FULL_RUN_ONLY.skip };
 
 t.test('a cache of the advised size fits while its values change in size', MEASURES, async (t) => {
