@@ -413,6 +413,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'datatypes/heap.ts',
     'datatypes/store/assembler.ts',
     'scripting/compiler/compiled-chunks.ts',
+    'server/context/thread-pool.ts',
     'server/in-process/connection/claimed-addresses.ts',
     'server/in-process/connection/test-file.ts',
     'server/in-process/web-ports.ts',
