@@ -7,7 +7,7 @@
 
 import { closeSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { systemErrorText } from '../../persistence/strerror.js';
+import { fileErrorText, systemErrorText } from '../../persistence/strerror.js';
 import { cleanText, contentLines, readTextFile, suspicionIn } from '../../persistence/text-file.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { codeOf } from '../../protocol/thrown.js';
@@ -195,11 +195,11 @@ function readFiles(
   texts?: ConfigTexts,
 ): Source[] {
   const name = fromByteString(pattern);
-  const attempt = <T>(what: string, read: () => T): T => {
+  const attempt = <T>(what: string, read: () => T, textOf = systemErrorText): T => {
     try {
       return read();
     } catch (error) {
-      const reason = systemErrorText(error);
+      const reason = textOf(error);
       throw new UnreadableConfigFile(`Fatal error, can't open config file '${what}': ${reason}`);
     }
   };
@@ -208,7 +208,8 @@ function readFiles(
       `Skipping '${directory}' in the config file pattern '${name}': ${systemErrorText(error)}`,
     );
   const isPattern = /[*?[]/.test(pattern);
-  const names = isPattern ? attempt(name, () => expandGlob(resolve(folder, name), skip)) : [name];
+  const expand = () => expandGlob(resolve(folder, name), skip);
+  const names = isPattern ? attempt(name, expand, fileErrorText) : [name];
   return names.map((one) => {
     const path = resolve(folder, one);
     const text = texts?.get(path) ?? attempt(one, () => readTextFile(path));
