@@ -110,6 +110,8 @@ const EXCUSED: Readonly<Record<string, RegExp>> = {
   'bug: Redis 6.2.6 has the wrong empty replies': /^redis@6.2 [lr]pop \S+ \d+ .* real .*(-1|_) $/,
   'bug: Redis 6.0 returns a set in RESP3': /^redis@6.0 srandmember .* real .*~/,
   'bug: Valkey mistakes a key named FIELDS for the keyword': /^valkey@9.. h[gs]etex fields /,
+  'bug: Valkey 9.0 takes any word for FIELDS':
+    /^valkey@9.0 h(p?ttl|p?expiretime|persist) \S+ (?!fields ).* ours .*-ERR syntax error/,
   'bug: CLAIM changes the reply for a repeated key': /^redis@8.[4-8] xreadgroup .* minid .*minid /,
 };
 
