@@ -202,7 +202,7 @@ t.test('a missing, damaged, unknown or foreign graph is built anew', async (t) =
       `Linking 200 vectors, because there is no ${OF_FIELD}`,
     ]);
     finish(server.index().complete());
-    t.equal(await recallOf(server, [draw(server.random)]), 1);
+    t.equal(await recallOf(server, [draw(server.random)], 16), 1);
   }
 });
 
