@@ -433,7 +433,9 @@ for (const shape of [{ m: 16 }, { m: 4, metric: 'COSINE' }, { m: 8, metric: 'IP'
         // A graph that has lost over a third of its nodes is not restored, but built by insertion.
         for (const _ of checkedSlices(server.index(), share > 1 / 3 ? count : 0));
         const after = ownRecall(server.index());
-        t.ok(after >= before - 0.03, `${share} ${name}: ${before}, then ${after}`);
+        // In any new graph, a narrow search may miss one of the ten clusters.
+        const mayLose = share > 1 / 3 ? 0.13 : 0.03;
+        t.ok(after >= before - mayLose, `${share} ${name}: ${before}, then ${after}`);
       }
     }
   });

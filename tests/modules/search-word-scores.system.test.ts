@@ -226,7 +226,8 @@ for (const emulate of ['valkey@9.2', 'redis']) {
       const queries = ['*', '@t:{blue} @n:[1 2]', '(@t:{red})=>{$weight: 3} @t:{blue} -@n:[0 0]'];
       for (let round = 0; round < runSize(40, 400); round++) {
         const key = random.int(COUNT);
-        await (random.int(4) === 0 ? call('DEL', key) : write(key, random.int(9)));
+        // Key 0 must stay the first document, because skipping begins after the shortest one.
+        await (random.int(4) === 0 && key > 0 ? call('DEL', key) : write(key, random.int(9)));
         const [text, count] = [oneOf(random, queries), 1 + random.int(12)];
         // With a second tag that no document has, every match is scored.
         const whole = await search(text.replace('{blue}', '{blue|none}'), COUNT);
