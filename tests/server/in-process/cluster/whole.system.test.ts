@@ -149,7 +149,7 @@ for (const [name, handOver] of Object.entries(HANDOVERS)) {
       await new Promise(setImmediate);
     }
     await done;
-    t.ok(writes > 3);
+    t.ok(writes > 3, `${writes} writes`);
     t.equal(
       Object.values(cluster.dump()).reduce((sum, value) => sum + Number(value), 0),
       writes,
