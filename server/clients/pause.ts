@@ -36,6 +36,8 @@ export class ClientPause {
   /** The widest scope of all pauses in effect; null while there is none. */
   scope: PauseScope | null = null;
   readonly held: HeldClients;
+  /** Called whenever a pause begins or ends. @internal */
+  readonly onChange = new Set<() => void>();
 
   private readonly context: ServerContext;
   private readonly parts: PauseParts;
@@ -113,6 +115,7 @@ export class ClientPause {
     } else this.startTimer();
     // Clients that the new scope covers are held again.
     if (before !== this.scope && before !== null && this.scope !== 'all') this.held.release();
+    for (const listener of this.onChange) listener();
   }
 
   /** Whether the client's request has to wait; if so, the client is held. */

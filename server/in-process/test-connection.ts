@@ -84,5 +84,6 @@ export function handedOver(engine: Server): Promise<void> {
     isHandingOver(engine) && !engine.clients.isClosed
       ? 'writes are still paused for a failover, a migration or a shutdown'
       : null;
-  return waitUntil('run the command', obstacle, { clock: engine.context.clock });
+  const { context, pause } = engine;
+  return waitUntil('run the command', obstacle, { clock: context.clock, onChange: pause.onChange });
 }

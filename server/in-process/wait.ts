@@ -1,5 +1,5 @@
 /** Bounded waits of the test API. Each ends when its condition holds, or fails with what stood in the way. */
-import { type Clock, ManualClock, SystemClock, sleep } from '../../datatypes/clock.js';
+import { type Clock, ManualClock, SystemClock } from '../../datatypes/clock.js';
 import { loopIterations } from '../../datatypes/event-loop.js';
 
 /** How long a wait lasts without progress, unless its subject has timeouts of its own. */
@@ -21,6 +21,8 @@ export interface WaitOptions {
   readonly limitMs?: number;
   /** The limit starts anew whenever this value changes. */
   readonly progress?: () => unknown;
+  /** Listeners that the subject calls when it changes. This ends a poll early: a manual clock can advance far during one. */
+  readonly onChange?: Set<() => void>;
 }
 
 /**
@@ -33,7 +35,7 @@ export interface WaitOptions {
 export async function waitUntil(
   action: string,
   obstacle: () => string | null,
-  { clock, limitMs = DEFAULT_LIMIT_MS, movesClock = false, progress }: WaitOptions,
+  { clock, limitMs = DEFAULT_LIMIT_MS, movesClock = false, onChange, progress }: WaitOptions,
 ): Promise<void> {
   const manual = movesClock && clock instanceof ManualClock ? clock : null;
   let [iterations, waitedMs, reached] = [0, 0, progress?.()];
@@ -44,7 +46,7 @@ export async function waitUntil(
     // The timeouts of a subject never pass under fake timers, which only the test can advance.
     const maxMs = standsStill && movesClock ? Math.min(limitMs, DEFAULT_LIMIT_MS) : limitMs;
     if (iterations++ < ITERATIONS) await loopIterations(1);
-    else if (waitedMs < maxMs) waitedMs += await letTimePass(manual);
+    else if (waitedMs < maxMs) waitedMs += await letTimePass(manual, onChange);
     else {
       const hint = standsStill ? '. The clock stands still until the test advances it' : '';
       throw new Error(`Cannot ${action}: after ${maxMs} ms, ${found}${hint}`);
@@ -53,13 +55,24 @@ export async function waitUntil(
 }
 
 /** @returns The milliseconds that have passed. */
-async function letTimePass(manual: ManualClock | null): Promise<number> {
+async function letTimePass(
+  manual: ManualClock | null,
+  onChange?: Set<() => void>,
+): Promise<number> {
   if (manual !== null) {
     await manual.advanceUnderLoad(STEP_MS);
     return STEP_MS;
   }
   const real = new SystemClock();
   const startMs = real.elapsedMs();
-  await sleep(real, POLL_MS);
+  await new Promise<void>((resolve) => {
+    const wake = () => {
+      timer.cancel();
+      onChange?.delete(wake);
+      resolve();
+    };
+    const timer = real.after(POLL_MS, wake);
+    onChange?.add(wake);
+  });
   return Math.min(real.elapsedMs() - startMs, MAX_POLL_MS);
 }

@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { createServer, ManualClock } from 'valkey-ts';
+import { loopIterations } from '../../../datatypes/event-loop.js';
 import { refusalOf, startServer } from '../../helpers/library.js';
 import { IS_WINDOWS } from '../../helpers/platform.js';
 import { until } from '../../helpers/until.js';
@@ -308,6 +309,22 @@ t.test('server.call works despite pauses, passwords, QUIT and RESET', async (t) 
   t.equal(await call('SET', 'k', 'v'), 'OK');
   t.equal(await call('QUIT'), 'OK');
   t.equal(await call('GET', 'k'), 'v');
+});
+
+t.test('a write of server.call that a failover holds runs when the pause ends', async (t) => {
+  const { server, call } = await startServer(t);
+  const { server: replica } = await startServer(t, { replicaOf: server });
+  server.network.cut(server, replica);
+  for (const timeoutMs of [100, 300, 500, 700, 900]) {
+    await call('SET', 'unconfirmed', timeoutMs);
+    await call('FAILOVER', 'TIMEOUT', timeoutMs);
+    const writes = [server.client().call('SET', 'a', 1, 'EX', 9), call('SET', 'b', 1, 'EX', 9)];
+    // By then the call no longer checks the pause in each iteration.
+    await loopIterations(100);
+    await server.clock.advance(1500);
+    await Promise.all(writes);
+    t.equal(await call('PTTL', 'b'), await call('PTTL', 'a'));
+  }
 });
 
 t.test(
