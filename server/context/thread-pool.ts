@@ -13,13 +13,13 @@ const wantedThreads = (): number =>
   Math.min(Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '4', 10) >>> 0 || 1, 1024);
 
 /** The pool belongs to the process, and a probe may fork it, so later servers do not repeat that. */
-let isStarted = false;
+let isProbed = false;
 
-/** In another program, whose pool this is. Does nothing unless the system allows all threads. @internal */
+/** In another program, whose pool this is. Does nothing if the probe finds too few threads, or times out. @internal */
 export function startThreadPool(): void {
-  if (isStarted || allowedTasks(wantedThreads()) < wantedThreads()) return;
-  isStarted = true;
-  randomBytes(1, () => {});
+  if (isProbed) return;
+  isProbed = true;
+  if (allowedTasks(wantedThreads()) === wantedThreads()) randomBytes(1, () => {});
 }
 
 /** In the standalone server, with fewer threads if necessary. @returns False if the system allows none. @internal */
@@ -27,16 +27,22 @@ export function fitThreadPool(warn: (text: string) => void): boolean {
   const wanted = wantedThreads();
   const allowed = allowedTasks(wanted);
   const limits = "'ulimit -u', TasksMax or the container's PID limit";
-  if (allowed === 0) warn(`The server needs ${wanted} more threads: raise ${limits}. Exiting.`);
-  else if (allowed < wanted) {
+  if (allowed === 0) {
+    warn(`The server needs ${wanted} more threads: raise ${limits}. Exiting.`);
+    return false;
+  }
+  if (allowed === null) {
+    warn(`The check for ${wanted} more threads timed out. If startup aborts, raise ${limits}.`);
+  } else if (allowed < wanted) {
     warn(`Saves and name lookups have ${allowed} of ${wanted} threads: raise ${limits}.`);
     process.env.UV_THREADPOOL_SIZE = `${allowed}`;
   }
-  if (allowed > 0) randomBytes(1, () => {});
-  return allowed > 0;
+  randomBytes(1, () => {});
+  return true;
 }
 
-function allowedTasks(most: number): number {
+/** How many more threads the system allows, up to `most`; null if the probe got too little CPU time. */
+function allowedTasks(most: number): number | null {
   const allTasks = Number(/\/(\d+)/.exec(kernelFile('/proc/loadavg'))?.[1] ?? 0);
   if (Math.min(processLimit('processes'), taskLimit()) >= allTasks + most) return most;
   // A process counts like a thread, but can fail to start. Each of these nested shells prints a line.
@@ -45,8 +51,8 @@ function allowedTasks(most: number): number {
     return execFileSync('/bin/sh', ['-c', script, `${most}`], { stdio: 'pipe', timeout: 1000 })
       .length;
   } catch (error) {
-    // Without a shell, the permission to run one, or enough CPU time, nothing is known.
-    if (codeOf(error) === 'ETIMEDOUT') return most;
+    if (codeOf(error) === 'ETIMEDOUT') return null;
+    // Without a shell, or the permission to run one, no limit is assumed.
     return (error as { stdout?: Buffer }).stdout?.length ?? (codeOf(error) === 'EAGAIN' ? 0 : most);
   }
 }

@@ -218,8 +218,38 @@ t.test('the pool has the size that libuv gives it, also after a slow probe', AS_
     ]);
     await program.says('Ready to accept');
     t.notMatch(program.stdout(), 'threads: raise', size);
+    t.equal(program.stdout().includes('The check for 4 more threads timed out'), node.length > 0);
     program.process.kill('SIGKILL');
     await program.ended();
+  }
+});
+
+t.test('embedded servers that save check the thread limit once', AS_USER, async (t) => {
+  const home = homeFor(t);
+  const code = `const processes = require('child_process'), { execFileSync } = processes;
+    const [library, home, outcome] = process.argv.slice(1);
+    const threads = () => fs.readdirSync('/proc/self/task').length;
+    let probes = 0;
+    processes.execFileSync = (file, args, options) => {
+      probes++;
+      return outcome === 'slow' ? execFileSync('sleep', ['9'], options) : execFileSync(file, args, options);
+    };
+    (async () => {
+      const before = threads();
+      for (let i = 0; i < 2; i++)
+        await require(library).createServer({ config: { dir: fs.mkdtempSync(home + '/'), save: '60 1' } });
+      console.log(JSON.stringify({ probes, started: threads() - before }));
+      process.kill(process.pid, 'SIGKILL');
+    })();`;
+  for (const [outcome, threads, started] of [
+    ['allowed', 20, 4],
+    ['denied', 9, 0],
+    ['slow', 20, 0],
+  ]) {
+    const [file, ...args] = [...withThreads(threads), process.execPath, '-e', code];
+    const words = [...args, join(ROOT, 'dist/package/index.cjs'), home, outcome];
+    const { stderr, stdout } = spawnSync(file, words, { env: { PATH: process.env.PATH } });
+    t.equal(`${stdout}${stderr}`.trim(), JSON.stringify({ probes: 1, started }), outcome);
   }
 });
 
