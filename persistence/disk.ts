@@ -180,8 +180,6 @@ export function existing(disk: Disk, path: string): FileStats {
 }
 
 interface FolderOptions {
-  /** Whether it is deleted at exit, so that nothing has to be synced. */
-  readonly isTemporary?: boolean;
   /** Whether to sync the name of an existing directory even if it has files, which may have just been copied. */
   readonly syncsExisting?: boolean;
   readonly mode?: number;
@@ -192,23 +190,23 @@ interface FolderOptions {
  * interruption only the last name may be unsynced, and that directory is empty.
  */
 export function makeFolders(disk: Disk, path: string, options: FolderOptions = {}): void {
-  const { isTemporary = false, mode = 0o777, syncsExisting = false } = options;
+  const { mode = 0o777, syncsExisting = false } = options;
   const parent = dirname(path);
   const stats = disk.stat(path);
   if (stats === null) {
-    if (parent !== path) makeFolders(disk, parent, { isTemporary });
+    if (parent !== path) makeFolders(disk, parent);
     try {
       disk.makeFolder(path, mode);
     } catch (error) {
       // Another process may have been faster.
       if (codeOf(error) !== 'EEXIST' || !disk.stat(path)?.isDirectory) throw error;
     }
-    if (!isTemporary) disk.syncFolder(parent);
+    disk.syncFolder(parent);
     return;
   }
   if (!stats.isDirectory) throw Object.assign(new Error(path), { code: 'ENOTDIR', path });
   try {
-    if (syncsExisting || (!isTemporary && disk.list(path).length === 0)) disk.syncFolder(parent);
+    if (syncsExisting || disk.list(path).length === 0) disk.syncFolder(parent);
   } catch (error) {
     // Somebody else has made it, perhaps as a mount point.
     if (!['EACCES', 'EPERM', 'EROFS', 'ERR_ACCESS_DENIED'].includes(codeOf(error))) throw error;

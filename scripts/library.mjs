@@ -47,6 +47,8 @@ const LOADER = "require('./loader.cjs')";
 const WRAPPER_ARGUMENTS =
   "'use strict'; const WRAPPER_ARGUMENTS = typeof arguments === 'object' ? [...arguments] : [];";
 const REJECT_BUNDLING = `${LOADER}.rejectBundling();\n`;
+/** See server/testing/loading/guard.ts. */
+const LOAD_GUARD = `${LOADER}.load('./guard.cjs');\n`;
 /** jest hands a test's mocks of Node's modules to every file that it loads. */
 const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !process.versions.bun) {
   const usual = require;
@@ -54,6 +56,12 @@ const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !pro
 }\n`;
 /** For the files that all test files of a thread share. */
 const COPY_BUILT_INS = "require = require('./built-ins.cjs').withoutTestDoubles(require);\n";
+
+/** jest loads a preset in its main process, where the global setup runs. */
+const JEST_PRESET = `'use strict';
+require('./register.cjs');
+module.exports = { setupFiles: [require.resolve('./register.cjs')] };
+`;
 
 /** As `writeModules` and esbuild name an export for Node. */
 const EXPORTED_NAME = /(?<=^exports\.|^0 && \(module\.exports = \{\n(?: {2}\w+,\n)* {2})\w+/gm;
@@ -81,7 +89,7 @@ export async function bundleLibrary() {
         ...['bun', 'jest', 'mocha', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
         { in: 'server/testing/vitest-globals.ts', out: 'vitest' },
       ],
-      banner: { js: `'use strict';\n${REJECT_BUNDLING}${BYPASS_MOCKS}` },
+      banner: { js: `'use strict';\n${REJECT_BUNDLING}${BYPASS_MOCKS}${LOAD_GUARD}` },
       external: ['bun:test'],
       plugins,
     }),
@@ -93,6 +101,7 @@ export async function bundleLibrary() {
       entryPoints: [`${ENTRIES.vitest}.ts`],
       outExtension: { '.js': '.mjs' },
       format: 'esm',
+      banner: { js: "import './guard.cjs';" },
       plugins,
     }),
     // `valkey-ts/module` stands alone: a module that the program imports must not start the library too.
@@ -119,6 +128,7 @@ export async function bundleLibrary() {
   writeModules(core.files, modules);
   wrapDropIns();
   await writeReexports();
+  write('jest-preset.cjs', JEST_PRESET);
   const inputs = [...entries, ...loaders].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const tools = ['scripts/library.mjs', 'scripts/program.mjs', 'package.json'];
   writeStamp(FOLDER, [...inputs, ...sources, ...tools]);
@@ -127,7 +137,9 @@ export async function bundleLibrary() {
 /** Returns the further sources. Outside a user's bundle, the library reads the program's copy of the console. */
 async function embed(build, chunks) {
   const sources = await bundleConsole(build, `${FOLDER}/console.html`);
-  const loaders = ['built-ins', 'drop-in', 'engine', 'library'].map((name) => `${name}.cjs`);
+  const loaders = ['built-ins', 'drop-in', 'engine', 'guard', 'library', 'preload', 'project'].map(
+    (name) => `${name}.cjs`,
+  );
   writeEmbedded(FOLDER, [...loaders, ...Object.values(chunks), 'console.html']);
   rmSync(`${FOLDER}/console.html`);
   return [...sources, 'scripts/embedded.mjs'];
@@ -160,9 +172,9 @@ function bundleLoaders(build, options, define) {
       banner: { js: WRAPPER_ARGUMENTS },
       external: ['./*.cjs'],
     }),
-    bundle(['built-ins', 'drop-in', 'library'].map(loader)),
+    bundle(['built-ins', 'drop-in', 'guard', 'library'].map(loader)),
     bundle([loader('register')], REJECT_BUNDLING),
-    bundle([loader('engine'), 'server/redirect/preload.ts'], COPY_BUILT_INS),
+    bundle([loader('engine'), loader('project'), 'server/redirect/preload.ts'], COPY_BUILT_INS),
   ]);
 }
 
@@ -225,10 +237,10 @@ function wrapDropIns() {
     .replaceAll('require("ioredis")', 'ioredis')
     .replaceAll('require("node:', 'builtIn("node:');
   for (const [name, oldest] of Object.entries(DROP_INS)) {
-    const before = `const { actualClient, asClass, builtIn, namedClient } = ${LOADER}.load('./drop-in.cjs');
+    const before = `${LOAD_GUARD}const { actualClient, asClass, builtIn, namedClient } = ${LOADER}.load('./drop-in.cjs');
 const ioredis = ${LOADER}.isEmbedded() ? namedClient('${name}', require('${name}')) : actualClient('${name}', ${oldest});\n`;
     // Node reads the last line for the names that `import` finds here, and nothing runs it.
-    const after = `module.exports = asClass(module.exports);
+    const after = `module.exports = asClass(module.exports, ioredis);
 0 && (module.exports = { ...require('${name}') });\n`;
     write(`${name}.cjs`, `${before}${body}${after}`);
   }

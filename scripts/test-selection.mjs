@@ -43,6 +43,10 @@ export const needsOwnProcess = among([
   'server/unexpected-errors',
 ]);
 
+/** The drop-in guards its process for good, so these files share one only with each other. */
+export const loadsGuard = (file) =>
+  /^import .* from 'valkey-ts\/ioredis';$/m.test(readFileSync(file, 'utf8'));
+
 /** The helpers with which a long run tests more than `npm test`: larger sizes, and peers that .ci/run gets later. */
 const GROWS =
   /(?<!export (async )?(function|const) )\b(longRunSize|IS_LONG_RUN|LONG_RUN_ONLY|findRealVersions|needVersion)\b/;

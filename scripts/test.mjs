@@ -25,6 +25,7 @@ import {
   importersOf,
   isFullRunOnly,
   isSystem,
+  loadsGuard,
   needsOwnProcess,
 } from './test-selection.mjs';
 
@@ -231,11 +232,14 @@ function groupsOf(files) {
 /** The files of each process, slowest process first. Which files meet does not depend on timing. */
 function processesFor(files) {
   const alone = files.filter((file) => needsOwnProcess(file) || isolated.includes(file));
-  const shared = files.filter((file) => !alone.includes(file));
+  const guarded = files.filter((file) => !alone.includes(file) && loadsGuard(file));
+  const shared = files.filter((file) => !alone.includes(file) && !guarded.includes(file));
   const quick = shared.filter((file) => !isSystem(file));
   return [
     ...alone.map((file) => [file]),
     ...groupsOf(shared.filter(isSystem)),
+    ...groupsOf(guarded.filter(isSystem)),
+    guarded.filter((file) => !isSystem(file)),
     ...Array.from({ length: JOBS }, (_, job) => quick.filter((_, i) => i % JOBS === job)),
   ]
     .filter((some) => some.length > 0)

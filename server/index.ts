@@ -25,7 +25,7 @@ import {
   type SentinelOptions,
   type ServerOptions,
 } from './in-process/options.js';
-import { planOf } from './in-process/plan.js';
+import { checkedPlan, planOf } from './in-process/plan.js';
 import { ValkeySentinel } from './in-process/sentinel/valkey-sentinel.js';
 import { clockOf, type StartedServer, startPlanned } from './in-process/start.js';
 import type { ValkeyServer } from './in-process/valkey-server.js';
@@ -142,7 +142,7 @@ export function startServer(options: ServerOptions, commands: readonly Command[]
 export function startServer(options: ServerOptions = {}, commands = COMMANDS): StartedServer {
   guardAddresses(options);
   checkOptions('start server', options, SERVER_OPTIONS);
-  return startPlanned(planOf(options, commands), options);
+  return startPlanned(checkedPlan('start server', options, commands), options);
 }
 
 /**
@@ -168,7 +168,11 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Valke
 export function startCluster(options: ClusterOptions = {}): StartedCluster {
   guardAddresses(options);
   checkOptions('start a cluster', options, CLUSTER_OPTIONS);
-  return startNodes(planOf(options, COMMANDS), options, clockOf(options.clock));
+  return startNodes(
+    checkedPlan('start a cluster', options, COMMANDS),
+    options,
+    clockOf(options.clock),
+  );
 }
 
 /**

@@ -417,7 +417,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'server/in-process/connection/claimed-addresses.ts',
     'server/in-process/connection/test-file.ts',
     'server/in-process/web-ports.ts',
-    'server/program/init/files.ts',
+    'server/project/small-files.ts',
     'server/redirect/address-guard.ts',
     'server/testing/described-servers.ts',
     'server/testing/loading/engine.ts',
@@ -447,7 +447,7 @@ const FILE_USERS = {
   'the implementation of Disk': [
     'persistence/special-file.ts',
     'persistence/system-disk.ts',
-    'server/in-process/guarded-disk.ts',
+    'server/in-process/private-disk.ts',
   ],
   'the operating system: /proc, /etc, sockets and locks': [
     'persistence/file-lock.ts',
@@ -488,9 +488,14 @@ const FILE_USERS = {
     'server/sentinel/service.ts',
     'server/tls/',
   ],
-  'the client, and the files of a project': ['server/program/cli/', 'server/program/init/'],
+  'the client, and the files of a project': [
+    'server/program/cli/',
+    'server/program/init/',
+    'server/project/env-files.ts',
+    'server/project/small-files.ts',
+  ],
   'the run directory of exec, which is deleted at exit': [
-    ...['environment', 'exec', 'isolation', 'node-wrapper', 'programs'].map(
+    ...['environment', 'exec', 'node-wrapper', 'programs'].map(
       (name) => `server/program/exec/${name}.ts`,
     ),
     'server/redirect/',

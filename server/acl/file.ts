@@ -1,4 +1,5 @@
 /** The ACL file: a line `user NAME RULE ...` for each user, `role NAME RULE ...` for each role, and comment lines. It has no quoting. */
+import { basename } from 'node:path';
 import { FileFailure, type FileStep } from '../../persistence/durable-file.js';
 import { replaceFile } from '../../persistence/replace-file.js';
 import { systemErrorText } from '../../persistence/strerror.js';
@@ -13,7 +14,7 @@ import {
   trimmed,
 } from '../../persistence/text-file.js';
 import { TextMap } from '../../protocol/bytes/text-map.js';
-import { filePath } from '../config/file-path.js';
+import { filePath, inputPath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import { hasBlanks, RuleFault } from './invalid-rule.js';
 import type { FaultyRule } from './rights.js';
@@ -79,7 +80,7 @@ export class AclFile {
       const { above, atEnd } = commentsIn(presentText(disk, this.path));
       const withComments = (line: string) => [...(above.get(subjectOf(line)) ?? []), line];
       const lines = [...this.users.lines.flatMap(withComments), ...atEnd];
-      replaceFile(disk, this.path, `${lines.join('\n')}\n`);
+      replaceFile(disk, this.savedPath, `${lines.join('\n')}\n`);
       return true;
     } catch (error) {
       const [step, cause] =
@@ -92,8 +93,16 @@ export class AclFile {
   }
 
   private get path(): string {
-    const { values } = this.context.config;
-    return filePath(values, values.aclfile);
+    const { config, disk } = this.context;
+    const isSaved = config.isPrivate && disk.stat(this.savedPath) !== null;
+    return isSaved ? this.savedPath : inputPath(config, config.values.aclfile);
+  }
+
+  /** A server with a private directory saves a copy there. */
+  private get savedPath(): string {
+    const { config } = this.context;
+    const { aclfile } = config.values;
+    return config.isPrivate ? filePath(config.values, basename(aclfile)) : this.path;
   }
 }
 

@@ -73,8 +73,10 @@ export class Config {
   file: string | undefined;
   /** Parameters whose lines CONFIG REWRITE leaves alone: `--shards` sets them for each node that shares the file. */
   notRewritten: readonly ParameterName[] = [];
-  /** A value of `dir` that is not this server's own, such as the working directory of a test; else undefined. */
-  sharedDir: string | undefined;
+  /** Set if `dir` is a temporary directory of this server. It then writes nowhere else. */
+  isPrivate = false;
+  /** The earlier value of `dir`, if `moveData` has changed it. */
+  private givenDir: string | undefined;
 
   /** The words that the configuration gives the parameters of modules, which are loaded later. */
   readonly moduleSettings = new Map<string, readonly string[]>();
@@ -145,6 +147,17 @@ export class Config {
   /** The text of a parameter that holds a path, decoded from UTF-8 as `node:fs` needs it. */
   path(name: AnyName): string {
     return Buffer.from(this.text(name), 'latin1').toString();
+  }
+
+  /** Where the relative paths of certificates, modules, scripts and the ACL file start, as a byte string. @internal */
+  get inputDir(): string {
+    return this.givenDir ?? this.values.dir;
+  }
+
+  /** Gives one of several servers its own `dir`, which need not exist yet. `inputDir` stays. @internal */
+  moveData(path: string): void {
+    this.givenDir = this.inputDir;
+    this.put('dir', { value: byteString(path), text: byteString(path) });
   }
 
   /** Whether a parameter has its default value. */
@@ -262,6 +275,7 @@ export class Config {
   copy(): Config {
     const copy = new Config();
     copy.restore(this.current);
+    copy.givenDir = this.givenDir;
     for (const [name, words] of this.moduleSettings) copy.moduleSettings.set(name, words);
     return copy;
   }

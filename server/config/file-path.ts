@@ -3,6 +3,9 @@ import { resolve } from 'node:path';
 import { fromByteString } from '../../protocol/bytes/bytes.js';
 import type { ConfigValues } from './parameters/table.js';
 
+/** The parameters that name the data in `dir`. @internal */
+export const DATA_NAMES = ['dbfilename', 'appenddirname', 'appendfilename'] as const;
+
 /**
  * The absolute path of a file. Relative names start at `dir`, which is the working directory of Valkey.
  *
@@ -10,4 +13,9 @@ import type { ConfigValues } from './parameters/table.js';
  */
 export function filePath({ dir }: Pick<ConfigValues, 'dir'>, name: string): string {
   return resolve(fromByteString(dir), fromByteString(name));
+}
+
+/** As `filePath`, for a file that the user provides. @internal */
+export function inputPath({ inputDir }: { readonly inputDir: string }, name: string): string {
+  return filePath({ dir: inputDir }, name);
 }

@@ -22,7 +22,6 @@ const A_SETTING: Requirement = {
  * Sets parameters by any of their names. A missing `dir` is created.
  *
  * @param kept - Parameters that keep their values.
- * @param isTemporary - Whether `dir` is deleted at exit.
  * @returns The parameters that were set, except those of modules.
  * @throws {TypeError | RangeError} When a name or a value is invalid.
  * @internal
@@ -31,7 +30,6 @@ export function parseSettings(
   config: Config,
   settings: SettingPairs,
   kept: readonly ParameterName[] = [],
-  isTemporary = false,
 ): ParameterName[] {
   const parameters: ParameterName[] = [];
   for (const [written, value] of settings) {
@@ -44,7 +42,7 @@ export function parseSettings(
     const text = typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value);
     if (name === undefined) config.moduleSettings.set(given.toLowerCase(), [byteString(text)]);
     if (name === undefined || kept.includes(name)) continue;
-    if (name === 'dir' && text !== '') makeDirectory(text, isTemporary);
+    if (name === 'dir' && text !== '') makeDirectory(text);
     try {
       config.override(name, byteString(text));
     } catch (error) {
@@ -63,9 +61,9 @@ export function settingsFor(names: readonly string[], settings: object = {}): Se
 }
 
 /** @internal */
-export function makeDirectory(path: string, isTemporary = false): void {
+export function makeDirectory(path: string): void {
   try {
-    makeFolders(new SystemDisk(), path, { isTemporary });
+    makeFolders(new SystemDisk(), path);
   } catch (cause) {
     const message = `Cannot start server: dir: ${systemErrorText(cause)}: value given is ${JSON.stringify(path)}`;
     throw Object.assign(new RangeError(message, { cause }), { code: 'ERR_VALKEY_START' });

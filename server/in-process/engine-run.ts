@@ -1,5 +1,6 @@
 /** One engine of an in-process server, from its startup until it stops. A restart replaces it. */
 import type { Clock } from '../../datatypes/clock.js';
+import type { Disk } from '../../persistence/disk.js';
 import { traceOf } from '../../protocol/thrown.js';
 import { CommandTable } from '../command-table/table.js';
 import { makeDirectory } from '../config/given-settings.js';
@@ -12,12 +13,12 @@ import { applyPlan, type StartupPlan } from '../startup/plan.js';
 import { Tls } from '../tls/tls.js';
 import { Checkpoint, configurationOf } from './checkpoint.js';
 import { Loopback } from './connection/loopback.js';
-import type { GuardedDisk } from './guarded-disk.js';
 import { InternalClient } from './internal-client.js';
 import type { Stopped } from './method-options.js';
 import type { LocalNetwork } from './network/local-network.js';
 import type { NetworkMember } from './network/member.js';
 import { ServerNetwork } from './network/server-network.js';
+import { PrivateDisk } from './private-disk.js';
 import { type InitialState, type ResetOptions, reset } from './reset.js';
 import { type Capacity, capacityOf } from './snapshot.js';
 import { failure, Storage } from './storage.js';
@@ -30,30 +31,29 @@ export interface EngineSetup {
   readonly plan: StartupPlan;
   readonly clock: Clock;
   readonly network: LocalNetwork;
-  /** Whether other servers have the same `dir`, although it is given. */
-  readonly sharesDir?: boolean;
 }
 
 interface EngineParts {
   readonly member: NetworkMember;
   readonly log: Warnings;
-  readonly disk: GuardedDisk;
+  readonly disk: Disk;
   readonly seed: number | undefined;
   /** Called for SHUTDOWN, and after an error that would end the standalone server. */
   readonly exit: (code: number) => void;
   readonly roleChanged: () => void;
 }
 
-function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: EngineParts): Server {
+function makeEngine({ clock, network, plan }: EngineSetup, parts: EngineParts): Server {
   const { disk, exit, log, member, roleChanged, seed } = parts;
   const config = plan.config.copy();
-  const hasDir = plan.parameters.includes('dir');
-  if (hasDir) makeDirectory(config.path('dir'), plan.isTemporary);
-  if (sharesDir || !hasDir) config.sharedDir = config.values.dir;
+  config.isPrivate = disk instanceof PrivateDisk;
+  if (disk instanceof PrivateDisk) config.moveData(disk.path);
+  else makeDirectory(config.path('dir'));
   log.output = plan.openLog?.(config) ?? null;
   const system = new SystemNetwork(new Tls(config, clock, log), config.values, log);
   system.opened = plan.opened;
   const serverNetwork = new ServerNetwork(network, member, system);
+  serverNetwork.refusalOfLink = plan.refusalOfLink;
   const engine = new Server({
     config,
     clock,
@@ -64,6 +64,7 @@ function makeEngine({ clock, network, plan, sharesDir }: EngineSetup, parts: Eng
     network: serverNetwork,
     commands: new CommandTable(plan.commands),
   });
+  engine.rdbSave.sharesFile = false;
   engine.context.peerClock.hasOutsidePeers = () => serverNetwork.hasOutsidePeers(engine);
   if (log.output === null) {
     engine.modules.onFault = (name, error) =>
@@ -105,7 +106,7 @@ export class EngineRun {
     this.stopped = new Promise((resolve) => {
       this.resolveStopped = resolve;
     });
-    this.storage = new Storage(engine, parts.log, parts.disk);
+    this.storage = new Storage(engine, parts.log);
     this.capacity = capacityOf(engine);
     this.initial = { seed: parts.seed, configuration: configurationOf(engine) };
     this.testConnection = new TestConnection(engine);

@@ -3,26 +3,27 @@
 import type { Clock } from '../../datatypes/clock.js';
 import { queueMicrotask } from '../../datatypes/event-loop.js';
 import { TimersClock } from '../../datatypes/timers-clock.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { ownError, withOwnErrors } from '../../protocol/own-error.js';
 import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
+import { DATA_NAMES } from '../config/file-path.js';
 import { reservePort } from '../context/listen.js';
-import { persists } from '../persistence/scratch-file.js';
+import { persists } from '../persistence/rdb-save.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { reportServer } from '../redirect/run-directory.js';
 import type { Server } from '../server.js';
-import { unloadedData } from '../startup/nodes.js';
 import { testFile } from './connection/test-file.js';
 import { withData } from './direct-access.js';
 import { EngineRun, type EngineSetup } from './engine-run.js';
-import { GuardedDisk } from './guarded-disk.js';
 import type { Interception } from './interception.js';
 import type { CloseOptions, Stopped } from './method-options.js';
 import type { NetworkMember } from './network/member.js';
 import type { PortOptions, Ports } from './ports.js';
+import { PrivateDisk } from './private-disk.js';
 import { type KeptData, type RestartFacts, restartSource } from './restart-source.js';
 import { checkFit, needsOf } from './snapshot.js';
-import { failure, ignoredSettings, unreadable } from './storage.js';
-import { crashWarning, factsOf, inheritData, inheritRole } from './succession.js';
+import { checkLayout, failure, ignoredSettings, unreadable } from './storage.js';
+import { crashWarning, factsOf, inheritData, inheritRole, rewriteAof } from './succession.js';
 import { Warnings } from './warnings.js';
 import type { RestSetup, WebPorts } from './web-ports.js';
 
@@ -65,7 +66,7 @@ export class Lifetime {
   private endDelay = (): void => {};
   private readonly owner: Owner;
   private readonly setup: LifetimeSetup;
-  private readonly disk = new GuardedDisk((message) => this.warnings.urgent(message));
+  private readonly disk: SystemDisk;
   private starts = 0;
   /** Each call of `close` puts a new object here, which cancels the restarts that were requested before. */
   private lastClose: CloseOptions = {};
@@ -76,6 +77,7 @@ export class Lifetime {
   constructor(owner: Owner, setup: LifetimeSetup) {
     this.owner = owner;
     this.setup = setup;
+    this.disk = setup.plan.isTemporary ? new PrivateDisk() : new SystemDisk();
     this.outageClock = setup.clock;
     this.member = setup.network.join();
     this.warnings.report = (message, isUrgent) => this.warn(message, isUrgent);
@@ -83,14 +85,10 @@ export class Lifetime {
     this.member.server = owner;
   }
 
-  /** Whether the files in `dir` are this server's own. */
+  /** Whether the first startup loads files. */
   get hasFiles(): boolean {
-    const { config, parameters } = this.setup.plan;
-    return config.values.appendonly || parameters.includes('dir');
-  }
-
-  private get hasStoredData(): boolean {
-    return !this.setup.plan.isTemporary && (this.hasFiles || this.keepsData);
+    const { isTemporary, sourceDir } = this.setup.plan;
+    return !isTemporary || sourceDir !== undefined;
   }
 
   private newRun(): EngineRun {
@@ -105,7 +103,7 @@ export class Lifetime {
     run.engine.interrupt = (isCrash, downMs) => this.interrupt(run, isCrash, downMs);
     if (!setup.plan.parameters.includes('enable-debug-command')) {
       // A local proxy may forward REST requests from anywhere.
-      run.engine.gate.allowsRestarts = (isRest) => !isRest || !this.hasStoredData;
+      run.engine.gate.allowsRestarts = (isRest) => !isRest || setup.plan.isTemporary === true;
     }
     reportServer(currentRun(), run.engine.context.rejections);
     this.outliveFile();
@@ -114,19 +112,27 @@ export class Lifetime {
   }
 
   /** The first startup. @param fill - Adds to the data of the files. */
-  begin(fill: () => void): Promise<void> {
-    const { hasFiles, run, setup } = this;
-    const { cluster, context, primaryLink, rdbSave } = run.engine;
-    for (const text of ignoredSettings(run.engine, hasFiles)) this.warn(text, true);
-    try {
-      if (hasFiles && !setup.sharesDir) this.disk.watch(rdbSave.path);
-      else this.disk.watchSaves(rdbSave.path);
-    } catch (error) {
-      return Promise.reject(unreadable(error));
-    }
+  async begin(fill: () => void): Promise<void> {
+    const { disk, hasFiles, run, setup } = this;
+    const { cluster, context, primaryLink } = run.engine;
+    const { config } = context;
+    const { sourceDir } = setup.plan;
+    for (const text of ignoredSettings(run.engine)) this.warn(text, true);
     if (hasFiles && cluster === null)
-      for (const text of unloadedData(context.config, null)) this.warnings.urgent(text);
-    return this.start(hasFiles, fill, () => primaryLink.start());
+      checkLayout(config, sourceDir ?? config.path('dir'), null, (text) =>
+        this.warnings.urgent(text),
+      );
+    try {
+      const names = DATA_NAMES.map((name) => config.path(name));
+      if (disk instanceof PrivateDisk && sourceDir !== undefined) disk.copyFrom(sourceDir, names);
+    } catch (error) {
+      throw unreadable(error);
+    }
+    const fillAll = () => {
+      if (!hasFiles && config.values.appendonly) rewriteAof(run.engine);
+      fill();
+    };
+    return this.start(hasFiles, fillAll, () => primaryLink.start());
   }
 
   /**
@@ -147,7 +153,7 @@ export class Lifetime {
       ports.bound.length > 0 ? ports.bound : ports.wanted(setup, member.ownHost),
     );
     if (opening !== null) await opening;
-    if (this.hasFiles) run.storage.own();
+    run.storage.own();
     join();
     if (this.afterRestart.length > 0) await Promise.all(this.afterRestart.map((task) => task()));
     if (openingRest !== undefined) await openingRest;
@@ -267,9 +273,7 @@ export class Lifetime {
   }
 
   private restartFacts(): RestartFacts {
-    const { disk, hasFiles, run, setup } = this;
-    const ownsRdb = () => (hasFiles && !setup.sharesDir) || disk.hasOwnSave();
-    return { ...factsOf(run.engine, setup.plan.config.values), ownsRdb };
+    return factsOf(this.run.engine, this.setup.plan.config);
   }
 
   private async returnTo(previous: EngineRun): Promise<void> {
@@ -287,7 +291,7 @@ export class Lifetime {
     const { ports, web } = this.owner;
     const { storage } = this.run;
     // Callers pass this method to hooks and events, whose arguments are not options.
-    const save = options?.save !== false;
+    const save = options?.save !== false && !this.setup.plan.isTemporary;
     this.lastClose = { save };
     this.endDelay();
     if (save && storage.mustSave) await storage.saveAndStop();
@@ -295,7 +299,9 @@ export class Lifetime {
     this.outliveFile();
     ports.release();
     web.closeRest();
-    await this.stop({ reason: 'close' });
+    const stopped = this.stop({ reason: 'close' });
+    if (this.disk instanceof PrivateDisk) this.disk.clear();
+    await stopped;
     for (const one of web.consoles) one.closeIfAllDown();
   }
 

@@ -55,8 +55,8 @@ export interface ServerOptions {
   /**
    * Parameters of `valkey.conf`, by name. A value is a string, a number, or true and false for `yes` and `no`.
    *
-   * Without `save` there are no automatic snapshots. Without `dir` or `appendonly`, no data is loaded at startup, or
-   * saved by `close`. A missing `dir` is created.
+   * Without `save` there are no automatic snapshots. A missing `dir` is created. Without `dir`, no data is loaded, and the
+   * server writes to a temporary directory, which `close` deletes.
    */
   readonly config?: Readonly<Record<string, string | number | boolean>>;
   /**

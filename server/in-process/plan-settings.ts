@@ -1,4 +1,5 @@
 /** The settings in the plan of an in-process server. `exec` checks them before it loads the engine, so this file must not import that. */
+import { join } from 'node:path';
 import { check } from '../../protocol/checks.js';
 import { withOwnErrors } from '../../protocol/own-error.js';
 import { Config, type Settings } from '../config/config.js';
@@ -9,7 +10,10 @@ import { DATA_OPTIONS } from './data-options.js';
 import type { ServerOptions } from './options.js';
 
 /** @internal */
-export type PlannedSettings = Pick<StartupPlan, 'config' | 'isTemporary' | 'parameters'>;
+export type PlannedSettings = Pick<
+  StartupPlan,
+  'config' | 'isTemporary' | 'parameters' | 'sourceDir'
+>;
 
 type SettingOptions = Pick<ServerOptions, 'config' | 'emulate' | 'replicaOf'>;
 
@@ -34,14 +38,22 @@ export function settingsOf(
   if (!overrides.has('emulate') && (options.emulate || !parameters.includes('emulate')))
     parse([['emulate', options.emulate ?? defaultEmulate(options)]], []);
   parse(Object.entries(given), [...overrides.keys(), 'emulate'] as ParameterName[]);
-  return { config, parameters };
+  return { config, parameters, isTemporary: !parameters.includes('dir') };
 }
 
 /** The plan of one of several servers that share most settings. @internal */
 export function planWith<Plan extends PlannedSettings>(plan: Plan, settings: SettingPairs): Plan {
   const config = plan.config.copy();
-  const added = withOwnErrors(() => parseSettings(config, settings, [], plan.isTemporary));
+  const added = withOwnErrors(() => parseSettings(config, settings));
   return { ...plan, config, parameters: [...plan.parameters, ...added] };
+}
+
+/** The plan of one of several servers that share `dir`, with its data in a subdirectory. @internal */
+export function planIn<Plan extends PlannedSettings>(plan: Plan, name: string): Plan {
+  if (plan.isTemporary) return { ...plan, sourceDir: plan.sourceDir && join(plan.sourceDir, name) };
+  const config = plan.config.copy();
+  config.moveData(join(config.path('dir'), name));
+  return { ...plan, config };
 }
 
 function defaultEmulate({ replicaOf }: SettingOptions): string {

@@ -6,7 +6,10 @@ import { impliesModules } from '../config/parameters/emulate.js';
 import { builtInModule } from '../modules/code.js';
 import type { ModuleSource } from '../modules/modules.js';
 import type { AnyModule, BuiltInModuleName } from '../modules/names.js';
+import { persists } from '../persistence/rdb-save.js';
 import { isHttpUrl } from '../redirect/address.js';
+import { addressGuard } from '../redirect/address-guard.js';
+import { workerId } from '../redirect/routes.js';
 import type { StartupPlan } from '../startup/plan.js';
 import { SERVER_OPTIONS, type ServerOptions } from './options.js';
 import { type PlannedSettings, planWith, settingsOf } from './plan-settings.js';
@@ -37,6 +40,26 @@ export function planOf(
     ...(replicaOf?.engine.context.emulation.profile.modules ?? []).map(sourceOf),
   ];
   return { ...settings, commands, modules, users };
+}
+
+/**
+ * As `planOf`, for a server that a program asks for. Without `dir`, its files end with it, which only a test can want.
+ *
+ * @throws {RangeError} When a program asks for persistence, and does not say where.
+ * @internal
+ */
+export function checkedPlan(
+  action: string,
+  options: PlannedOptions,
+  commands: readonly Command[],
+): StartupPlan {
+  const plan = planOf(options, commands);
+  const isInTest = addressGuard.outside !== null || workerId(process.env) !== '';
+  if (isInTest || !plan.isTemporary || !persists(plan.config.values)) return plan;
+  const name = plan.config.values.appendonly ? 'appendonly' : 'save';
+  throw new RangeError(
+    `Cannot ${action}: ${name} needs dir. Add it to config, such as dir: '.' for the working directory`,
+  );
 }
 
 /** The public type leaves out that of a module, which names parts of the engine. Loading checks its contents. */

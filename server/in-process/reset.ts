@@ -55,7 +55,9 @@ export function reset(
   }
   const resume = survivors.interrupt();
   const memories = survivors.recall();
-  config.restore(settings);
+  // A checkpoint may be that of an earlier server, whose private directory is gone.
+  const dir = initial.configuration.settings.get('dir');
+  config.restore(config.isPrivate && dir ? new Map(settings).set('dir', dir) : settings);
   server.accounts.replaceAll({ roles, users: users.map((user) => user.copy()) });
   for (const { state } of server.modules.loaded) state.peer?.reset();
   // A replica of a cluster keeps its role: its primary sends it the flush.

@@ -13,6 +13,9 @@ export class RestAddresses {
   /** The connections to the port that stand for those of clients. */
   private readonly sockets = new Set<Socket>();
 
+  /** Whether any of them came by an address of the preset. */
+  private isUsedAsDefault = false;
+
   /** @param port - Returns the port of the REST API. */
   constructor(server: LocalServer, port: () => number) {
     this.server = server;
@@ -30,9 +33,10 @@ export class RestAddresses {
   }
 
   /** Ends the connections if another server has taken an address over: `fetch` would go on using them. */
-  dropIfDisplaced(): void {
+  dropIfDisplaced(isDefault: boolean): void {
     const isLost = (address: Address) => claims.find(address)?.owner !== this.server;
-    if ([...this.claimed.addresses.values()].some(isLost)) this.drop();
+    if ([...this.claimed.addresses.values()].some(isLost) || (this.isUsedAsDefault && !isDefault))
+      this.drop();
   }
 
   open(): void {
@@ -54,6 +58,12 @@ export class RestAddresses {
     const isIt = (one: Socket) =>
       one.localPort === remotePort && one.localAddress === remoteAddress;
     return [...this.sockets].some(isIt);
+  }
+
+  /** For an address that the preset serves. */
+  connectAsDefault(): Socket {
+    this.isUsedAsDefault = true;
+    return this.connect();
   }
 
   private connect(): Socket {

@@ -15,13 +15,13 @@ export interface RestartFacts {
   readonly isMemoryWhole: boolean;
   /** The AOF that a startup would load. It is stale if it was turned off, awaits a rewrite or could not be written. */
   readonly aof: 'none' | 'stale' | 'current';
-  /** Whether the RDB file, if there is one, is this server's. Asked only when it matters, because it may warn. */
-  ownsRdb(): boolean;
+  /** False if it is known that no RDB file exists. */
+  readonly mayHaveRdb: boolean;
 }
 
 /** @internal */
 export function restartSource(kept: KeptData, facts: RestartFacts): RestartSource {
   if (kept === 'none') return 'nothing';
   if (kept === 'all' && facts.isMemoryWhole) return facts.aof === 'current' ? 'files' : 'memory';
-  return facts.aof !== 'none' || facts.ownsRdb() ? 'files' : 'nothing';
+  return facts.aof !== 'none' || facts.mayHaveRdb ? 'files' : 'nothing';
 }

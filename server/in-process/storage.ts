@@ -5,9 +5,9 @@ import { codeOf } from '../../protocol/thrown.js';
 import { StartRefused } from '../context/failures.js';
 import { startThreadPool } from '../context/thread-pool.js';
 import { LoadFailure } from '../persistence/loading.js';
-import { persists } from '../persistence/scratch-file.js';
+import { persists } from '../persistence/rdb-save.js';
 import type { Server } from '../server.js';
-import type { GuardedDisk } from './guarded-disk.js';
+import { checkStoredLayout } from '../startup/nodes.js';
 import type { ValkeyErrorCode } from './method-options.js';
 import type { Warnings } from './warnings.js';
 
@@ -16,9 +16,6 @@ const LOCKED = 'ERR_VALKEY_LOCKED';
 export class Storage {
   private readonly engine: Server;
   private readonly warnings: Warnings;
-  private readonly disk: GuardedDisk;
-  /** The counters at the end of startup, whose writes the next startup would repeat. */
-  private atStartup = { dirty: 0, saveCount: 0 };
   /** A server that has not loaded its files must not replace them with a final save. */
   private isOwner = false;
   private cancelSaveAtExit: () => void = () => {};
@@ -30,8 +27,7 @@ export class Storage {
   /** Ends the wait for a shutdown when the server stops in another way. */
   private onStop = (): void => {};
 
-  constructor(engine: Server, warnings: Warnings, disk: GuardedDisk) {
-    this.disk = disk;
+  constructor(engine: Server, warnings: Warnings) {
     this.engine = engine;
     this.warnings = warnings;
   }
@@ -40,8 +36,8 @@ export class Storage {
   async load(): Promise<void> {
     const { warnings } = this;
     const logged = warnings.collect();
-    if (persists(this.engine.context.config.values)) startThreadPool();
     try {
+      this.lock();
       await this.engine.lifecycle.startFromDisk();
     } catch (cause) {
       throw startFailure(cause, logged().join(' '));
@@ -51,14 +47,21 @@ export class Storage {
 
   /** Starts the server without loading. If it has an AOF, the caller must rewrite that. @throws {Error} As `load`. */
   startEmpty(): void {
-    const { aof, context, lifecycle } = this.engine;
-    if (!context.config.values.appendonly) return lifecycle.start();
     try {
-      aof.findFiles();
-      lifecycle.start();
+      this.lock();
+      this.engine.lifecycle.start();
     } catch (cause) {
       throw startFailure(cause, this.warnings.last);
     }
+  }
+
+  /** A server without save points or an AOF only reads its files, until a client saves. */
+  private lock(): void {
+    const { aof, context, rdbSave } = this.engine;
+    if (!persists(context.config.values)) return;
+    startThreadPool();
+    if (context.config.values.appendonly) aof.findFiles();
+    if (!context.config.isPrivate) rdbSave.claim();
   }
 
   /** Before a restart: writes an AOF that awaits its rewrite, because the server may be closed before it returns. */
@@ -71,34 +74,9 @@ export class Storage {
 
   /** Call it once the server has the data that belongs in its files. */
   own(): void {
-    const { context, rdbSave } = this.engine;
     if (this.engine.clients.isClosed) return;
     this.isOwner = true;
-    if (context.config.values.save.length > 0) rdbSave.warnIfShared();
-    this.cancelSaveAtExit = onExit(this.saveAtExit);
-  }
-
-  /** Call it when the initial data is loaded. */
-  markUnchanged(): void {
-    const { context, rdbSave } = this.engine;
-    this.atStartup = { dirty: context.effects.dirty, saveCount: rdbSave.saveCount };
-  }
-
-  /** Whether the final save must be skipped, because it would replace another server's data and add nothing. Warns if so. */
-  private yieldsFile(): boolean {
-    const { context, rdbSave } = this.engine;
-    const { dirty, saveCount } = this.atStartup;
-    const isChanged = context.effects.dirty !== (rdbSave.saveCount === saveCount ? dirty : 0);
-    try {
-      if (isChanged || context.config.values.appendonly || !this.disk.isForeign(rdbSave.path))
-        return false;
-    } catch {
-      return false; // The save looks again, and then reports the error or keeps a copy.
-    }
-    this.warnings.urgent(
-      `Another server has saved ${rdbSave.path}. This one has no unsaved changes, and leaves that file in place.`,
-    );
-    return true;
+    if (!this.engine.context.config.isPrivate) this.cancelSaveAtExit = onExit(this.saveAtExit);
   }
 
   /** Call it when the server has stopped. */
@@ -115,7 +93,7 @@ export class Storage {
     const { context, rdbSave } = this.engine;
     const isWanted = saves && this.awaitsRestart && context.config.values.save.length > 0;
     this.awaitsRestart = false;
-    if (!isWanted || !context.dataset.isSavable || this.yieldsFile()) return;
+    if (!isWanted || !context.dataset.isSavable) return;
     const isSaved = rdbSave.save();
     // That releases the lock of the file again.
     rdbSave.stop();
@@ -135,7 +113,7 @@ export class Storage {
     const logged = this.warnings.collect();
     aof.rewrite.abort();
     dataset.abortJob();
-    const needsRdb = config.values.save.length > 0 && effects.dirty > 0 && !this.yieldsFile();
+    const needsRdb = config.values.save.length > 0 && effects.dirty > 0;
     const results = [aof.beforeShutdown(new Set()), !needsRdb || rdbSave.save()];
     const reason = logged().join(' ');
     if (results.includes(false))
@@ -179,9 +157,7 @@ export class Storage {
     const isSaved = await new Promise<boolean>((resolve) => {
       this.onStop = () => resolve(false);
       context.shutdown.cleanups.push(() => resolve(true));
-      context.shutdown.begin(new Set(this.yieldsFile() ? ['now', 'nosave'] : ['now']), '', () =>
-        resolve(false),
-      );
+      context.shutdown.begin(new Set(['now']), '', () => resolve(false));
     });
     this.isSaving = false;
     const reason = logged()
@@ -197,16 +173,13 @@ export class Storage {
 }
 
 /** Warnings for the settings that would do something in the standalone server, but not in this one. */
-export function ignoredSettings({ context }: Server, hasFiles: boolean): string[] {
-  const { logfile, save, unixsocket } = context.config.values;
+export function ignoredSettings({ context }: Server): string[] {
+  const { logfile, unixsocket } = context.config.values;
   return [
     logfile !== '' &&
       "The parameter 'logfile' has no effect in an in-process server. Use the option onWarning.",
     unixsocket !== '' &&
       "The parameter 'unixsocket' has no effect in an in-process server. Use the option addresses.",
-    save.length > 0 &&
-      !hasFiles &&
-      "The parameter 'save' is set without 'dir', so no data is loaded at startup, or saved by close().",
   ].filter((text) => text !== false);
 }
 
@@ -216,6 +189,18 @@ function startFailure(cause: unknown, reason: string): unknown {
   if (!(cause instanceof StartRefused)) return cause;
   const code = codeOf(cause.cause) === LOCKED ? LOCKED : 'ERR_VALKEY_START';
   return failure(code, cause.message, cause.cause ?? cause);
+}
+
+/**
+ * @param warn - Is told of data that stays unused, because the directory also has some in the server's own layout.
+ * @throws {Error} When the server would start empty beside data.
+ */
+export function checkLayout(...args: Parameters<typeof checkStoredLayout>): void {
+  try {
+    checkStoredLayout(...args);
+  } catch (cause) {
+    throw startFailure(cause, '');
+  }
 }
 
 /** For an error of the system before the files are loaded. */

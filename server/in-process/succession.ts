@@ -1,18 +1,22 @@
 /** Passes the data of a stopped engine, and what it knew about that data, to the engine that replaces it. */
 
-import type { ConfigValues } from '../config/parameters/table.js';
+import type { Config } from '../config/config.js';
 import type { Server } from '../server.js';
 import { withData } from './direct-access.js';
+import { PrivateDisk } from './private-disk.js';
 import type { KeptData, RestartFacts, RestartSource } from './restart-source.js';
 import { flush, restore } from './restore.js';
 import { Snapshot } from './snapshot.js';
 
 /** @param startup - The settings that the next engine gets. @internal */
-export function factsOf(previous: Server, startup: ConfigValues): Omit<RestartFacts, 'ownsRdb'> {
-  const isCurrent = previous.aof.isCurrent && previous.context.config.values.dir === startup.dir;
-  const aof = isCurrent ? 'current' : 'stale';
+export function factsOf(previous: Server, startup: Config): RestartFacts {
+  const { config, disk } = previous.context;
+  const dir = disk instanceof PrivateDisk ? disk.path : startup.path('dir');
+  const isGone = disk instanceof PrivateDisk && !disk.exists;
+  const aof = previous.aof.isCurrent && config.path('dir') === dir && !isGone ? 'current' : 'stale';
   return {
-    aof: startup.appendonly ? aof : 'none',
+    aof: startup.values.appendonly ? aof : 'none',
+    mayHaveRdb: !config.isPrivate || disk.stat(previous.rdbSave.path) !== null,
     isMemoryWhole: previous.context.dataset.hasAllData,
   };
 }
@@ -43,7 +47,8 @@ export function inheritData(next: Server, previous: Server, source: RestartSourc
   if (replication !== null) next.lifecycle.positionLoaded(replication);
 }
 
-function rewriteAof(engine: Server): void {
+/** @throws {Error} @internal */
+export function rewriteAof(engine: Server): void {
   if (!withData(engine, () => engine.aof.rewriteFromMemory()))
     throw new Error('Cannot restart the server: the append-only file cannot be rewritten');
 }

@@ -153,7 +153,6 @@ export class ValkeyServer<C extends Clock = Clock> {
       this.listenAt(...[addresses].flat());
       await this.lifetime.begin(() => {
         this.loadInitial(data);
-        this.run.storage.markUnchanged();
         if (recordCommands) this.commands.clear();
       });
       if (replicaOf === undefined) return;

@@ -19,6 +19,7 @@ import {
 import type { ModuleTraffic } from '../cluster/cluster.js';
 import { ACL_CATEGORIES } from '../command-table/facts.js';
 import type { Config, ModuleParameterName } from '../config/config.js';
+import { inputPath } from '../config/file-path.js';
 import { InvalidSetting } from '../config/parameters/parameter.js';
 import type { ServerContext } from '../context/context.js';
 import { builtInModule } from './code.js';
@@ -74,7 +75,7 @@ export async function importModule(
     const names = BUILT_IN_MODULES.join(', ');
     throw new Error(`this server loads no C libraries. Its built-in modules are ${names}`);
   }
-  const dir = resolve(config.path('dir'), config.isShardNode ? '..' : '.');
+  const dir = inputPath(config, config.isShardNode ? '..' : '.');
   const file = resolve(dir, Buffer.from(path, 'latin1').toString());
   beforeImport?.();
   const exported = defaultOf(await importFile(pathToFileURL(file).href).catch(explainImport));

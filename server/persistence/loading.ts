@@ -232,9 +232,9 @@ export class Loading {
     return this.generation;
   }
 
-  /** Loads an RDB file synchronously, by default `dbfilename`. @throws {LoadFailure} */
-  loadNow(rules: LoadRules, path?: string): void {
-    const file = this.open(path);
+  /** Loads the RDB file synchronously. @throws {LoadFailure} */
+  loadNow(rules: LoadRules): void {
+    const file = this.open();
     if (file === null) throw new LoadFailure();
     try {
       this.begin(file.size);
@@ -291,11 +291,11 @@ export class Loading {
   }
 
   /** Opens the RDB file. Returns null if there is none. @throws {LoadFailure} When it cannot be opened. */
-  private open(path?: string): DiskFile | null {
+  private open(): DiskFile | null {
     const { config, disk } = this.context;
     const { values } = config;
     try {
-      return unlessMissing(() => disk.open(path ?? filePath(values, values.dbfilename), 'r'));
+      return unlessMissing(() => disk.open(filePath(values, values.dbfilename), 'r'));
     } catch (error) {
       this.context.log.warning(
         `Fatal error: can't open the RDB file ${values.dbfilename} for reading: ${systemErrorText(error)}`,

@@ -24,8 +24,10 @@ import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import { traceOf } from '../../protocol/thrown.js';
 import { filePath } from '../config/file-path.js';
+import type { ConfigValues } from '../config/parameters/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { SnapshotJob } from '../context/dataset-gate.js';
+import { StartRefused } from '../context/failures.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
 import { VERSION } from '../context/version.js';
 import type { MemoryUsage } from '../keyspace/memory-usage.js';
@@ -47,6 +49,11 @@ interface Running {
   isAborted: boolean;
 }
 
+/** Whether the server keeps its data on disk by itself. */
+export function persists({ appendonly, save }: ConfigValues): boolean {
+  return appendonly || save.length > 0;
+}
+
 export interface RdbSaveParts {
   readonly memoryUsage: MemoryUsage;
 }
@@ -66,6 +73,8 @@ export class RdbSave implements SnapshotJob {
   lastCopyOnWriteBytes = 0;
   /** Whether a background save begins as soon as nothing blocks it. */
   isScheduled = false;
+  /** Whether it may replace an RDB file that another server uses, as Valkey does. */
+  sharesFile = true;
 
   private readonly context: ServerContext;
   private readonly memoryUsage: MemoryUsage;
@@ -74,7 +83,7 @@ export class RdbSave implements SnapshotJob {
   private triedAtMs = 0;
   private savedAtMs: number;
   private readonly lock: FileLock;
-  /** The server that `warnIfShared` last warned about. */
+  /** The server that `claim` last warned about. */
   private otherServer: string | null = null;
   /** The save before the exit, while it is being written. */
   private finalSave: { readonly run: SnapshotRun; readonly file: BlockingFile } | null = null;
@@ -88,14 +97,23 @@ export class RdbSave implements SnapshotJob {
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
   }
 
-  /** Logs a warning if another server uses the same RDB file. As with Valkey, the last save wins. */
-  warnIfShared(): void {
+  /**
+   * Locks the RDB file. If another server has done so and `sharesFile` is set, this only logs a warning.
+   *
+   * @throws {StartRefused} When another server uses the file.
+   */
+  claim(): void {
     const { config, log } = this.context;
     let other: string | null;
     try {
       other = this.lock.take(config.path('dir'), config.values.dbfilename);
     } catch {
       return; // The folder is missing or unreadable: the save will report that.
+    }
+    if (other !== null && !this.sharesFile) {
+      const cause = Object.assign(new Error(`${other} uses it`), { code: 'ERR_VALKEY_LOCKED' });
+      const advice = 'Stop that server, or give this one another dir or dbfilename';
+      throw new StartRefused(`Can't use ${this.path}: ${cause.message}. ${advice}`, { cause });
     }
     if (other !== null && other !== this.otherServer) {
       log.warning(`${this.path} is also written by ${other}: each save replaces the other's data`);
@@ -126,18 +144,18 @@ export class RdbSave implements SnapshotJob {
   }
 
   /** Saves synchronously. Returns false if that failed; the error is logged. */
-  save(path = this.path): boolean {
+  save(): boolean {
     const { context, running } = this;
     // Replicas that wait for the file would be sent this one, which is newer than their offset.
     if (running?.onEnd && running.file instanceof BackgroundFile) this.abort();
     this.saveCount++;
-    if (path === this.path) this.warnIfShared();
     let file: BlockingFile | null = null;
     const name = newTemporaryName('', 'rdb');
     try {
-      file = new BlockingFile(this.fileOptions(name, path));
+      this.claim();
+      file = new BlockingFile(this.fileOptions(name));
       context.dataset.snapshotNow(this.snapshotParts(file));
-      file.commit(path);
+      file.commit(this.path);
     } catch (error) {
       file?.discard();
       this.logFailure(error, name);
@@ -149,16 +167,14 @@ export class RdbSave implements SnapshotJob {
   }
 
   /** Starts a background save; `DatasetGate.maySnapshot` must hold. */
-  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS, path = this.path): void {
+  start(onEnd: Running['onEnd'] = null, contents = ALL_CONTENTS): void {
+    const { path } = this;
     this.context.dataset.admit(this);
     const name = newTemporaryName('', 'rdb');
     this.saveCount++;
-    if (path === this.path) {
-      this.warnIfShared();
-      this.isScheduled = false;
-    }
+    this.isScheduled = false;
     this.triedAtMs = this.context.steadyMs;
-    const options = this.fileOptions(name, path);
+    const options = this.fileOptions(name);
     const file = new BackgroundFile(options, (failure) => this.fail(failure, name));
     this.begin(file, { name, path }, onEnd, contents);
     this.context.log.notice(`Background saving started by pid ${process.pid}`);
@@ -227,6 +243,7 @@ export class RdbSave implements SnapshotJob {
   private async commit(file: SnapshotTarget, name: string, path: string): Promise<void> {
     const { running } = this;
     try {
+      if (name !== '') this.claim();
       await file.commit(path);
     } catch (error) {
       if (this.running === running) this.fail(error, name);
@@ -333,9 +350,9 @@ export class RdbSave implements SnapshotJob {
     const { dataset, effects, log } = this.context;
     const name = newTemporaryName('', 'rdb');
     this.saveCount++;
-    this.warnIfShared();
     let opened: BlockingFile | null = null;
     try {
+      this.claim();
       const file = new BlockingFile(this.fileOptions(name));
       opened = file;
       await new Promise<void>((onDone, onFailure) => {
@@ -375,11 +392,11 @@ export class RdbSave implements SnapshotJob {
     return filePath(values, values.dbfilename);
   }
 
-  private fileOptions(name: string, path = this.path) {
+  private fileOptions(name: string) {
     const { values } = this.context.config;
     return {
       disk: this.context.disk,
-      temporaryPath: join(dirname(path), name),
+      temporaryPath: join(dirname(this.path), name),
       syncsInPieces: values.rdbSaveIncrementalFsync,
     };
   }
@@ -425,7 +442,9 @@ export class RdbSave implements SnapshotJob {
     const { config, log } = this.context;
     const { dir, dbfilename } = config.values;
     if (!(error instanceof FileFailure)) {
-      log.warning(`Cannot save the DB: ${traceOf(error)}`);
+      log.warning(
+        `Cannot save the DB: ${error instanceof StartRefused ? error.message : traceOf(error)}`,
+      );
       return;
     }
     this.lastFailure = error.cause;

@@ -48,6 +48,11 @@ export function removeStaleFilesIn(
 function isInUse(disk: Disk, path: string, pid: number): boolean {
   // In a container, each start has the same process ID.
   if (pid === process.pid) return (disk.stat(path)?.modifiedAtMs ?? 0) >= performance.timeOrigin;
+  return isRunning(pid);
+}
+
+/** @internal */
+export function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {

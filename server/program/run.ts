@@ -39,7 +39,7 @@ import { LoadFailure } from '../persistence/loading.js';
 import { runNamedIn } from '../redirect/node-options.js';
 import { reportServer } from '../redirect/run-directory.js';
 import { Server } from '../server.js';
-import { unloadedData } from '../startup/nodes.js';
+import { checkStoredLayout } from '../startup/nodes.js';
 import { applyPlan, type StartupPlan } from '../startup/plan.js';
 import { advise } from './advice.js';
 import { banner } from './banner.js';
@@ -185,8 +185,6 @@ async function serve(
   for (const warning of loaded.warnings) log.warning(warning);
   warnOfNoWebAssembly(log);
   warnOfPermissions(log);
-  if (!watches && !values.clusterEnabled)
-    for (const warning of unloadedData(config, null)) log.warning(warning);
   const refused = reduceMaxClients(config, openFileLimit(), log);
   if (refused !== undefined) log.warning(refused);
   if (refused !== undefined || !fitThreadPool((text) => log.warning(text))) {
@@ -226,7 +224,7 @@ async function serve(
     path: OOM_SCORE_FILE,
     isReplica: () => server.context.isReplica,
   });
-  await open(server, () => clock.after(LOAD_WAIT_MS, launch.reportUp));
+  await open(server, parameters.includes('dir'), () => clock.after(LOAD_WAIT_MS, launch.reportUp));
   oomScore.apply();
   launch.reportUp();
   void reportReady(server, systemd);
@@ -317,15 +315,31 @@ async function openAllPorts(server: Server): Promise<string[]> {
   const announce = announceToExec(server);
   const kinds = await openPorts(server.context, server.listener);
   announce?.();
-  if (config.values.httpPort !== 0) await openHttpPort(server);
-  else if (config.values.restToken.length > 0) {
+  if (config.values.httpPort !== 0) {
+    await openHttpPort(server);
+    announce?.(true);
+  } else if (config.values.restToken.length > 0) {
     log.warning('rest-token is set, but the REST API needs http-port too');
   }
   return kinds;
 }
 
+/**
+ * @param hasDir - Without `dir`, servers that were started side by side share the working directory, as in Valkey.
+ * @throws {StartRefused} When the server would start empty beside data, or replace that of another server.
+ */
+function checkDirectory({ aof, cluster, context, rdbSave }: Server, hasDir: boolean): void {
+  const { config, log } = context;
+  if (cluster === null)
+    checkStoredLayout(config, config.path('dir'), null, (text) => log.warning(text));
+  if (config.values.save.length === 0) return;
+  if (config.values.appendonly) aof.findFiles();
+  rdbSave.sharesFile = !hasDir;
+  rdbSave.claim();
+}
+
 /** @param onListening - Called when the ports are open, before the load. */
-async function open(server: Server, onListening: () => void): Promise<void> {
+async function open(server: Server, hasDir: boolean, onListening: () => void): Promise<void> {
   try {
     // Clients can connect before the data is loaded. They get LOADING until the lifecycle has started.
     if (server.sentinel === null) await useIoThreads(server);
@@ -339,9 +353,9 @@ async function open(server: Server, onListening: () => void): Promise<void> {
     if (server.sentinel !== null) return server.sentinel.start();
     server.context.log.notice('Server initialized');
     if (server.cluster !== null) loadCluster(server.context, server.cluster);
+    checkDirectory(server, hasDir);
     await server.lifecycle.startFromDisk();
     if (server.context.dataset.phase === 'stopping') return;
-    if (server.context.config.values.save.length > 0) server.rdbSave.warnIfShared();
     if (server.cluster === null) server.primaryLink.start();
     else startCluster(server.context, server.cluster, server.listener);
     await threadsListen;

@@ -1,32 +1,38 @@
-/** A standalone server that the command of `valkey-ts exec` has started. Elsewhere, these functions do nothing. */
+/** A standalone server that a test, or the command of `valkey-ts exec`, has started. Elsewhere, these functions do nothing. */
 import { filePath } from '../config/file-path.js';
+import { bindAddress } from '../network/bind-addresses.js';
 import { realPath } from '../redirect/address.js';
-import { runNamedIn } from '../redirect/node-options.js';
 import { ROUTES_VARIABLE, type Routes } from '../redirect/routes.js';
 import { appendEvent } from '../redirect/run-directory.js';
 import { announceServer } from '../redirect/started-servers.js';
 import type { Server } from '../server.js';
 
+function inheritedRoutes(): Partial<Routes> {
+  return JSON.parse(process.env[ROUTES_VARIABLE] || '{}');
+}
+
 /** Lets requests pass the guard. @returns A function to call when the sockets are open. */
 export function announceToExec({
   context: { config },
   listener,
-}: Server): (() => void) | undefined {
-  const run = runNamedIn(process.env.NODE_OPTIONS);
-  if (run === undefined) return undefined;
-  const list = announceServer(run);
+}: Server): ((hasHttp?: boolean) => void) | undefined {
+  const { started } = inheritedRoutes();
+  if (started === undefined) return undefined;
+  const list = announceServer(started);
   const { unixsocket } = config.values;
   const paths = unixsocket === '' ? [] : [filePath(config.values, unixsocket)];
-  listener.onRebound = () =>
-    list([...listener.tcpSockets, ...paths.map((path) => ({ host: realPath(path), port: 0 }))]);
-  return listener.onRebound;
+  const others = paths.map((path) => ({ host: realPath(path), port: 0 }));
+  listener.onRebound = () => list([...listener.tcpSockets, ...others]);
+  return (hasHttp) => {
+    if (hasHttp)
+      others.push({ host: bindAddress(config.values.httpBind).host, port: config.values.httpPort });
+    listener.onRebound?.();
+  };
 }
 
 /** After a failed startup, has `exec` say if it holds the port. Scripts often discard the server's log. */
 export function explainTakenPort({ context: { config } }: Server): void {
-  const { listening, ports, run }: Partial<Routes> = JSON.parse(
-    process.env[ROUTES_VARIABLE] || '{}',
-  );
+  const { listening, ports, run } = inheritedRoutes();
   if (run === undefined) return;
   for (const port of [config.values.port, config.values.tlsPort].filter(Boolean)) {
     const isListed = listening?.includes(`localhost:${port}`);

@@ -3,17 +3,16 @@ import { dirname, resolve } from 'node:path';
 import { fileErrorText } from '../../persistence/strerror.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { codeOf } from '../../protocol/thrown.js';
+import { DATA_NAMES } from '../config/file-path.js';
 
 /** What a server or a cluster stores in `dir` by default. */
 const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0)$/;
-/** The parameters that choose other names. */
-export const NAMING_PARAMETERS = ['dbfilename', 'appenddirname', 'appendfilename'] as const;
 
 /**
  * Makes `dir` start at the project file. Version 0.5.0 started it at the working directory, so data there takes priority.
  *
  * @param config - The parameters of a server, which are changed in place.
- * @param otherNames - The values of `NAMING_PARAMETERS` on the command line.
+ * @param otherNames - The values of `DATA_NAMES` on the command line.
  * @returns A warning if the data under the working directory is used.
  */
 export function anchorDir(
@@ -27,7 +26,7 @@ export function anchorDir(
   if (typeof dir !== 'string' || dir === '') return undefined;
   const atFile = resolve(dirname(file), dir);
   const here = resolve(dir);
-  const names = [...otherNames, ...NAMING_PARAMETERS.map((name) => config[keyOf(name)])];
+  const names = [...otherNames, ...DATA_NAMES.map((name) => config[keyOf(name)])];
   const staysHere = here !== atFile && hasData(here, names);
   config[keyOf('dir')] = staysHere ? here : atFile;
   if (!staysHere) return undefined;

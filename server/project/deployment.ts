@@ -1,9 +1,6 @@
 /** Starts one entry of `valkey-ts.config.json`: a server, a cluster, or a primary with replicas and Sentinels. */
-import { join } from 'node:path';
-import { COMMANDS } from '../commands/index.js';
 import { startNodes } from '../in-process/cluster/start.js';
-import { planOf } from '../in-process/plan.js';
-import { planWith } from '../in-process/plan-settings.js';
+import { planIn, planWith } from '../in-process/plan-settings.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import {
@@ -38,7 +35,7 @@ export class Deployment {
   constructor(
     described: DescribedServer,
     options: ClusterOptions,
-    plan = planOf(options, COMMANDS),
+    plan: StartupPlan,
     ports: ListedPorts = { nodePorts: [], sentinelPorts: [] },
   ) {
     const { sentinel } = described;
@@ -106,14 +103,13 @@ export class Deployment {
   /** Only the first node's files last. A replica has its own, from which it recovers if it crashes after a failover. */
   private startReplica(index: number, plan: StartupPlan, options: ClusterOptions): Promise<void> {
     const [primary] = this.nodes;
-    const { config, parameters } = plan;
-    const settings = portsOfNode(config, index, ['tls-port', 'http-port']);
-    if (parameters.includes('dir'))
-      settings.set('dir', join(config.path('dir'), `replica-${index}`));
-    else settings.set('appendonly', 'no').set('save', '');
+    const settings = portsOfNode(plan.config, index, ['tls-port', 'http-port']);
     const port = this.ports.nodePorts[index] ?? 0;
     const own = { clock: primary.clock, data: {}, port, replicaOf: primary };
-    const { server, ready } = startPlanned(planWith(plan, settings), { ...options, ...own });
+    const { server, ready } = startPlanned(planWith(planIn(plan, `replica-${index}`), settings), {
+      ...options,
+      ...own,
+    });
     this.nodes.push(server);
     return ready;
   }

@@ -19,14 +19,19 @@ import type { ClusterOptions, SentinelOptions } from '../in-process/options.js';
 import {
   type Address,
   addressKey,
+  DEFAULT_PORT,
   hostKey,
   isHttpUrl,
   localPorts,
   readAddress,
 } from '../redirect/address.js';
+import { type Env, usualAddresses, VARIABLE_NAME, validAddress } from '../redirect/variables.js';
 import { anchorDir } from './data-directory.js';
 
 export const PROJECT_FILE = 'valkey-ts.config.json';
+
+/** For a first server whose usual addresses are all real or taken. */
+const SPARE_ADDRESS: Address = { host: 'valkey-ts.test', port: DEFAULT_PORT };
 
 export interface DescribedSentinel
   extends Pick<SentinelOptions, 'config' | 'downAfterMs' | 'failoverTimeoutMs' | 'quorum'> {
@@ -45,8 +50,6 @@ export interface DescribedServer {
   readonly hasUsualAddresses?: true;
   /** Set for the first server of a file with `defaults`: the usual addresses that no server lists. They are redirected, but get no sockets. */
   readonly implied?: readonly Address[];
-  /** Whether `exec` continues without its sockets if another process has one of them. */
-  readonly listenIfFree?: boolean;
   readonly sentinel?: DescribedSentinel;
   readonly options: Omit<ClusterOptions, 'addresses'>;
   readonly isCluster: boolean;
@@ -57,9 +60,9 @@ export interface DescribedServer {
 export interface ProjectFile {
   /** At least one. */
   readonly servers: readonly DescribedServer[];
-  /** The addresses that clients may reach, each as `addressKey` returns it, or as `host:*`. */
+  /** The addresses that clients may reach, each as `addressKey` returns it, as `host:*`, or as the name of a variable. */
   readonly allow: readonly string[];
-  /** Whether `exec` opens real sockets at the local addresses. */
+  /** Whether `exec` opens real sockets at the local addresses. If false, it also starts beside other servers. */
   readonly listen?: boolean;
   /** Whether `exec` puts `redis-cli` and `redis-server` on `PATH`. */
   readonly programs?: boolean;
@@ -86,6 +89,7 @@ const SERVER_KEYS = {
       typeof value === 'string' || (Array.isArray(value) && value.length > 0),
     isSecret: true,
   },
+  // `init` wrote it until 1.0.0.
   listenIfFree: TRUE_OR_FALSE,
   ...DATA_OPTIONS,
   modules: {
@@ -124,20 +128,20 @@ const AN_ADDRESS: Requirement = {
 /**
  * Reads the file in a directory or the nearest of its parents; null if there is none.
  *
- * @param usual - The addresses of the first server, if the file gives it none.
+ * @param env - Names the addresses of the first server, if the file gives it none.
  * @param dataNames - The names of data files that the command line sets.
  * @throws {Error} When the file is invalid. The message names the file and the key.
  */
 export function findProjectFile(
   directory: string,
-  usual: readonly Address[],
+  env: Env,
   dataNames: readonly string[] = [],
 ): ProjectFile | null {
   const path = join(directory, PROJECT_FILE);
-  if (mayExist(path)) return readProjectFile(path, usual, dataNames);
+  if (mayExist(path)) return readProjectFile(path, env, dataNames);
   return dirname(directory) === directory
     ? null
-    : findProjectFile(dirname(directory), usual, dataNames);
+    : findProjectFile(dirname(directory), env, dataNames);
 }
 
 /** Without the file, a server would not get its `dir`. So after an error of the disk, reading it decides. */
@@ -169,11 +173,7 @@ export function invalidServer({ origin }: DescribedServer, cause: unknown): Erro
   return new Error(`Cannot use ${origin}: ${reason}`, { cause });
 }
 
-function readProjectFile(
-  path: string,
-  usual: readonly Address[],
-  dataNames: readonly string[],
-): ProjectFile {
+function readProjectFile(path: string, env: Env, dataNames: readonly string[]): ProjectFile {
   const action = `use ${path}`;
   const checkKeys = (name: string, value: unknown, rules: Record<string, Requirement>) => {
     check(action, name || 'the file', AN_OBJECT, value);
@@ -206,7 +206,12 @@ function readProjectFile(
   const file: FileKeys = checkKeys('', parseJson(path), FILE_KEYS);
   const servers = (file.servers?.length ? file.servers : [{}]).map((server, i) => {
     const name = `servers[${i}]`;
-    const { addresses, listenIfFree, sentinel, ...options } = checkKeys(name, server, SERVER_KEYS);
+    const {
+      addresses,
+      listenIfFree: _,
+      sentinel,
+      ...options
+    } = checkKeys(name, server, SERVER_KEYS);
     if (sentinel !== undefined && 'shards' in options)
       throw new RangeError(`Cannot ${action}: ${name} cannot have both shards and sentinel`);
     const dirWarning = anchorDir(
@@ -220,28 +225,31 @@ function readProjectFile(
       addresses: addressesAt(name, addresses ?? []),
       ...(addresses === undefined && { hasUsualAddresses: true as const }),
       ...(sentinel !== undefined && { sentinel: sentinelAt(`${name}.sentinel`, sentinel) }),
-      ...(listenIfFree === true && { listenIfFree }),
       options,
       isCluster: sentinel === undefined && ('shards' in options || 'replicas' in options),
     };
   });
-  const allow = (file.allow ?? []).map((text, i) => {
-    const host = /^(.+):\*$/.exec(String(text))?.[1];
-    const address = addressAt(`allow[${i}]`, host === undefined ? text : `${host}:1`, 'allow');
-    return host === undefined ? addressKey(address) : `${hostKey(address.host)}:*`;
-  });
-  const unclaimed = usual.filter((one) => !owners.has(addressKey(one)));
+  const allow = (file.allow ?? []).map((text, i) =>
+    allowEntry(text, (one) => addressAt(`allow[${i}]`, one, 'allow')),
+  );
+  const unclaimed = usualAddresses(env, allow).filter((one) => !owners.has(addressKey(one)));
   for (const [i, { addresses }] of servers.entries()) {
-    if (i === 0 && addresses.length === 0) addresses.push(...unclaimed);
+    if (i === 0 && addresses.length === 0)
+      addresses.push(...(unclaimed.length > 0 ? unclaimed : [SPARE_ADDRESS]));
     check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
   }
   if (file.defaults) Object.assign(servers[0] as DescribedServer, { implied: unclaimed });
-  return {
-    servers,
-    allow,
-    ...(file.listen && { listen: true }),
-    ...(file.programs && { programs: true }),
-  };
+  const { listen, programs } = file;
+  return { servers, allow, ...(listen !== undefined && { listen }), ...(programs && { programs }) };
+}
+
+/** As in `ProjectFile`. @param read - Checks an address. */
+function allowEntry(text: unknown, read: (text: unknown) => Address): string {
+  if (typeof text === 'string' && VARIABLE_NAME.test(text)) return text;
+  const rest = isHttpUrl(text) && validAddress(text as string);
+  const host = /^(.+):\*$/.exec(String(text))?.[1];
+  if (host !== undefined) return `${hostKey(read(`${host}:1`).host)}:*`;
+  return addressKey(rest || read(text));
 }
 
 function parseJson(path: string): unknown {

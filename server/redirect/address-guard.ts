@@ -10,6 +10,7 @@
  */
 
 import dns from 'node:dns';
+import { createRequire } from 'node:module';
 import { type LookupFunction, Socket } from 'node:net';
 import { runInThisContext } from 'node:vm';
 import { nextIteration } from '../../datatypes/event-loop.js';
@@ -19,7 +20,8 @@ import { connectError } from './connect-error.js';
 import { OwnSockets } from './own-sockets.js';
 import { ReplacedMethod } from './replaced-method.js';
 import type { Routes } from './routes.js';
-import { destinationOf } from './routing.js';
+import { destinationOf, type SocketPath } from './routing.js';
+import type { Env } from './variables.js';
 
 export type ConnectListener = (() => void) | undefined;
 
@@ -45,6 +47,8 @@ export interface Preset {
   update(): void;
   /** Undefined if the preset does not serve the address. */
   serviceAt(address: Address): PresetService | undefined;
+  /** Whether a variable names a REST API. */
+  servesRest(): boolean;
   link(socket: Socket, address: Address, listener: ConnectListener): Socket;
 }
 
@@ -56,6 +60,19 @@ export interface PresetService {
   readonly index: number;
   /** The served address that it stands for. */
   readonly address: Address;
+  /** Whether it stands for the REST API. */
+  readonly isRest?: boolean;
+}
+
+/** The files of the project whose tests this thread runs. */
+export interface GuardedProject {
+  /** The contents of `valkey-ts.config.json`. */
+  readonly file: object | null;
+  readonly allow: readonly string[];
+  /** All variables of the usual `.env` files. */
+  readonly preferred: Env;
+  /** Those that name a server. @param isEverywhere - Whether to search for the other `.env` files too. */
+  variables(isEverywhere: boolean): Env;
 }
 
 /** The servers of other processes, and the rest of the network: see redirector.ts. */
@@ -69,12 +86,21 @@ export interface Outside {
     listener: ConnectListener,
     dial: (to: Address) => void,
   ): void;
-  /** Called before a connection is routed. The preload of an earlier version does not have it. */
-  isolate?(): void;
-  /** The address of the first test server, if a request to this one would be rejected. @internal */
-  substituteFor?(address: Address): Address | undefined;
-  /** Called for each socket that is about to use the network. */
-  watch(socket: Socket, address: Address): void;
+  /** Called before a connection is routed. */
+  isolate(): void;
+  /** The address of the first test server, if a request to this one would be rejected. */
+  substituteFor(address: Address): Address | undefined;
+  /** Called for each socket that is about to use the network. @returns An error if it must not even connect. */
+  watch(socket: Socket, address: Address): Error | undefined;
+  /** Whether the run itself listens at the address. */
+  isOwn(address: Address): boolean;
+  /** Whether a socket to the address stays within the run. */
+  leadsToTestServer(address: Address): boolean;
+  /** Prints the message, and returns the error for a socket. */
+  refusal(address: Address, message: string): Error;
+  /** Called by each entry point for tests. Only the first call reads. */
+  useProject(read: () => GuardedProject): void;
+  readonly project: GuardedProject | null;
   readonly routes: Routes | null;
 }
 
@@ -89,11 +115,14 @@ interface ConnectOptions {
 const PLACEHOLDER_HOST = 'valkey-ts.invalid';
 /** A lookup gives claimed names an IP address in this reserved block, which leads to no real host. */
 const STAND_IN_PREFIX = '240.0.';
+const CLUSTER_DEFAULTS = /[\\/]built[\\/]cluster[\\/]ClusterOptions\.js$/;
 
 class AddressGuard {
-  /** Set by the preload. */
+  /** Set by the preload. From then on, requests that would leave the run are rejected. */
   outside: Outside | null = null;
   preset: Preset | null = null;
+  /** The preset of the main realm, which a runner's global setup and teardown use. */
+  private threadPreset: Preset | null = null;
   /** By `addressKey`. */
   private readonly guarded = new Map<string, Address>();
   /** Other addresses that DNS has shown to be the same as a guarded one, by `addressKey`. */
@@ -127,10 +156,28 @@ class AddressGuard {
     return this.preset?.isDormant ? null : this.preset;
   }
 
+  setOutside(outside: Outside): void {
+    this.outside = outside;
+    this.updateMethods();
+  }
+
+  openClients(): Socket[] {
+    return this.sockets.clients();
+  }
+
+  /** ioredis' `Cluster` keeps the `dns.lookup` that it has found while it was loaded. */
+  reachLoadedClients(cache: NodeJS.Require['cache'] = createRequire(process.execPath).cache): void {
+    for (const path of Object.keys(cache ?? {}).filter((one) => CLUSTER_DEFAULTS.test(one))) {
+      const dnsLookup = (...args: unknown[]) => Reflect.apply(dns.lookup, dns, args);
+      Object.assign(cache[path]?.exports.DEFAULT_CLUSTER_OPTIONS ?? {}, { dnsLookup });
+    }
+  }
+
   /** From now on, a connection to the address reaches a server of this process or is refused. */
   protect({ host, port }: Address): void {
     // The caller's object would keep the realm of its test file in memory.
     const address = { host, port };
+    if (port !== 0 && isHostName(host) && !this.hasHost(host)) this.reachLoadedClients();
     this.guarded.set(addressKey(address), address);
     this.updateMethods();
   }
@@ -163,11 +210,12 @@ class AddressGuard {
   }
 
   /** Replaces the preset of an earlier test file. @returns A function that removes this one. */
-  setPreset(preset: Preset): () => void {
+  setPreset(preset: Preset, isOfThread: boolean): () => void {
     this.preset = preset;
+    if (isOfThread) this.threadPreset = preset;
     this.updateMethods();
     return () => {
-      if (this.preset === preset) this.preset = null;
+      if (this.preset === preset) this.preset = this.threadPreset;
     };
   }
 
@@ -204,20 +252,22 @@ class AddressGuard {
   }
 
   private updateMethods(): void {
-    const isNeeded = this.guarded.size + this.routers.size > 0 || this.preset !== null;
+    const isNeeded = this.guarded.size + this.routers.size > 0 || this.outside !== null;
     for (const method of this.methods) {
       if (isNeeded) method.install();
       else method.restore();
     }
   }
 
-  /** @returns Undefined if the call is none of the guard's business. */
-  private connect(socket: Socket, args: readonly unknown[], original: Socket['connect']): unknown {
-    const { address: given, listener, options } = readArguments(args);
-    const dial = (changes: ConnectOptions) =>
-      Reflect.apply(original, socket, [{ ...options, ...changes }, listener]);
+  /** Where a connection goes now. */
+  find(given: Address): {
+    address: Address;
+    destination: SocketPath;
+    ownHost: string | undefined;
+    router: AddressRouter | undefined;
+  } {
     const { activePreset: preset, outside } = this;
-    outside?.isolate?.();
+    outside?.isolate();
     preset?.update();
     const address = this.aliases.get(addressKey(given)) ?? this.withoutStandIn(given);
     const router = [...this.routers].findLast((one) => one.has(address));
@@ -230,6 +280,21 @@ class AddressGuard {
       isServedByPreset: preset?.serviceAt(address) !== undefined,
       isRouted: outside?.portAt(address) !== undefined,
     });
+    return { address, destination, ownHost, router };
+  }
+
+  /** @returns Undefined if the call is none of the guard's business. */
+  private connect(socket: Socket, args: readonly unknown[], original: Socket['connect']): unknown {
+    const { address: given, listener, options } = readArguments(args);
+    const dial = (changes: ConnectOptions) =>
+      Reflect.apply(original, socket, [{ ...options, ...changes }, listener]);
+    const { activePreset: preset, outside } = this;
+    const { address, destination, ownHost, router } = this.find(given);
+    const refuse = (error: Error) => {
+      const lookup: LookupFunction = (_host, _options, done) =>
+        nextIteration(() => done(error, []));
+      return dial({ host: PLACEHOLDER_HOST, port: address.port, path: undefined, lookup });
+    };
     if (destination === 'claim') return router?.link(socket, address, listener);
     // Only the listener's own IP address is safe: `localhost` may also resolve to that of a real server.
     if (destination === 'listener') return dial({ host: ownHost });
@@ -238,12 +303,9 @@ class AddressGuard {
       outside?.link(socket, address, listener, (to) => dial({ ...to, path: undefined }));
       return socket;
     }
-    if (destination === 'nowhere') {
-      const lookup: LookupFunction = (_host, _options, done) =>
-        nextIteration(() => done(refusalOf(address), []));
-      return dial({ host: PLACEHOLDER_HOST, port: address.port, path: undefined, lookup });
-    }
-    outside?.watch(socket, address);
+    if (destination === 'nowhere') return refuse(refusalOf(address));
+    const refusal = outside?.watch(socket, address);
+    if (refusal !== undefined) return refuse(refusal);
     const suspects = this.possibleAliasesOf(address);
     if (suspects.length === 0 || this.isListeningAt(address)) {
       return address === given ? undefined : dial({ host: address.host });
@@ -320,7 +382,7 @@ class AddressGuard {
 
 /** The error of a connection to a guarded address that no server has. Its `cause` explains why. */
 export function refusalOf(address: Address): Error {
-  const value = `a test has claimed ${addressKey(address)} for valkey-ts, and no test server runs there now. To reach the real host, call releaseAddresses()`;
+  const value = `a test has claimed ${addressKey(address)} for valkey-ts, and no test server runs there now. To reach the real host, list it in "allow" in valkey-ts.config.json, and call releaseAddresses()`;
   const cause = { value, configurable: true, writable: true };
   return Object.defineProperty(connectError('ECONNREFUSED', address), 'cause', cause);
 }
@@ -345,7 +407,7 @@ function optionsOf(first: unknown, second: unknown): ConnectOptions {
 }
 
 /** One guard for the thread, because Node's methods are global too. The engine and the preset each have this code. */
-const GUARD = Symbol.for('valkey-ts address guard 2');
+const GUARD = Symbol.for('valkey-ts address guard 3');
 const globals = runInThisContext('globalThis') as { [GUARD]?: AddressGuard };
 globals[GUARD] ??= new AddressGuard();
 export const addressGuard: AddressGuard = globals[GUARD];

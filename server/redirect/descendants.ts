@@ -1,20 +1,19 @@
 /** Passes the routes and the preload to each child process and worker thread, even if it gets its own environment. */
 
 import { createRequire, syncBuiltinESMExports } from 'node:module';
+import { sep } from 'node:path';
 import type { WorkerOptions } from 'node:worker_threads';
 import { codeOf } from '../../protocol/thrown.js';
-import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
-import { addressKey, isHttpUrl } from './address.js';
+import { secureVariables } from './child-variables.js';
 import { preloadFlag, withPreload } from './node-options.js';
 import { ReplacedMethod } from './replaced-method.js';
-import { ROUTES_VARIABLE, type Routes, routedPort } from './routes.js';
+import { ROUTES_VARIABLE, type Routes } from './routes.js';
 import { preferWrapper } from './run-directory.js';
-import { addressesIn, repoint } from './variables.js';
+import type { Env } from './variables.js';
 
-type Env = NodeJS.ProcessEnv;
 type Threads = typeof import('node:worker_threads');
-/** Returns the routes for a new descendant; null to leave it alone. `isBlocking`: this thread waits for its exit. */
-type RoutesFor = (isBlocking: boolean, entry: string) => Routes | null;
+/** Returns the routes for a new descendant. `isBlocking`: this thread waits for its exit. */
+type RoutesFor = (isBlocking: boolean, entry: string) => Routes;
 
 /** @param preload - The path of the file that applies the routes. */
 export function passToDescendants(preload: string, routesFor: RoutesFor): void {
@@ -22,6 +21,8 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
   const require = createRequire(preload);
   const processes = require('node:child_process') as typeof import('node:child_process');
   const ownRun = runIn(process.env);
+  // In a user's bundle, the path leads below the executable: see embedded-require.ts.
+  const hasFile = !preload.startsWith(process.execPath + sep);
 
   const envFor = (
     file: unknown,
@@ -32,14 +33,14 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     // Another run is a nested `valkey-ts exec`. Other routes of the same run are stale: a test runner has copied them.
     if ((runIn(given) ?? ownRun) !== ownRun) return given;
     const routes = routesFor(isBlocking, args.join(' '));
-    if (routes === null) return given;
     const env: Env = {};
     // Like Node, this includes inherited properties.
     for (const name in given) env[name] = given[name];
-    env[ROUTES_VARIABLE] = JSON.stringify(routes);
-    env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, preloadFlag(preload, routes.run));
     // Other programs have no preload, so only the variables can lead them to the server.
-    if (file !== process.execPath && file !== 'node') repointVariables(env, routes);
+    const isNode = hasFile && (file === process.execPath || file === 'node');
+    const added = isNode ? undefined : secureVariables(env, routes);
+    env[ROUTES_VARIABLE] = JSON.stringify({ ...routes, added });
+    if (hasFile) env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, preloadFlag(preload, routes.run));
     if (routes.run !== undefined) preferWrapper(env, routes.run);
     return env;
   };
@@ -72,7 +73,7 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     construct(Worker, [file, options = {}], Class) {
       const routes = routesFor(false, String(file));
       threads.setEnvironmentData(ROUTES_VARIABLE, JSON.stringify(routes));
-      for (const changes of routes === null ? [] : waysToPreload(options, preload, routes)) {
+      for (const changes of hasFile ? waysToPreload(options, preload, routes) : []) {
         try {
           return Reflect.construct(Worker, [file, { ...options, ...changes }], Class);
         } catch (error) {
@@ -88,15 +89,6 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
 /** The run directory in the routes, as JSON. */
 function runIn(env: Env): string | undefined {
   return /"run":("(?:\\.|[^"\\])*")/.exec(env[ROUTES_VARIABLE] ?? '')?.[1];
-}
-
-export function repointVariables(env: Env, { listening, ports }: Routes): void {
-  for (const named of addressesIn(env)) {
-    if (named.address && listening?.includes(addressKey(named.address))) continue;
-    const port = named.address && routedPort(ports, named.address);
-    if (port !== undefined && !isHttpUrl(named.url))
-      repoint(env, named, { host: LOOPBACK_ADDRESS, port });
-  }
 }
 
 /** Options that make a worker run the preload, best first. Node rejects those that repeat a flag for the whole process. */

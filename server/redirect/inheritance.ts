@@ -10,10 +10,11 @@ import { DEFAULT_ADDRESS } from './variables.js';
 export const LOST_ROUTES: Routes = {
   ports: [{ ...DEFAULT_ADDRESS, to: NO_SERVER_PORT }],
   allow: [],
-  isStrict: true,
+  own: [],
+  variables: {},
 };
 
-/** Also restores the variables that a parent has removed. Null if the preset has loaded the preload, without an ancestor. */
+/** Also restores the variables that a parent has removed. Null if a test has loaded the preload, without an ancestor. */
 export function inheritRoutes(preload: string): Routes | null {
   const { env } = process;
   const run = runNamedIn(env.NODE_OPTIONS);
@@ -28,6 +29,8 @@ export function inheritRoutes(preload: string): Routes | null {
   }
   const routes: Routes | null = JSON.parse(String(given()));
   const flag = preloadFlag(preload, routes?.run);
+  for (const [name, value] of Object.entries(routes?.added ?? {}))
+    if (env[name] === value) delete env[name];
   // A script may have put its own options first.
   if (isMainThread && env.NODE_OPTIONS?.includes(flag))
     env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);

@@ -44,6 +44,15 @@ export class OwnSockets {
     return undefined;
   }
 
+  /** The open sockets that this thread has connected. A pipe to a child, or a standard stream, has only one direction. */
+  clients(): Socket[] {
+    type Internal = Socket & { server?: unknown; _isStdio?: true; fd?: number };
+    const all: Internal[] = activeHandles(Socket);
+    return all.filter(
+      (one) => !one.server && !one._isStdio && one.fd === undefined && one.readable,
+    );
+  }
+
   /** Destroys the sockets that are connected to an address over the network, or when they are. */
   destroyTo(address: Address, onFound: () => void): void {
     for (const socket of activeHandles(Socket)) {
@@ -70,7 +79,7 @@ function keysOf(server: Server): string[] {
   ];
 }
 
-type NamedSocket = Socket & { readonly _host?: string | null };
+export type NamedSocket = Socket & { readonly _host?: string | null };
 
 const WILDCARDS: ReadonlyMap<string, string> = new Map([
   ['0.0.0.0', '127.0.0.1'],

@@ -1,6 +1,6 @@
 /**
- * The preload: Node runs it through `NODE_OPTIONS` in the descendants of `valkey-ts exec` and of tests with the preset,
- * and the preset loads it too. It must not import the engine.
+ * The preload: Node runs it through `NODE_OPTIONS` in the descendants of `valkey-ts exec` and of tests,
+ * and each entry point for tests loads it too. It must not import the engine.
  */
 import { fileURLToPath } from 'node:url';
 import { addressGuard } from './address-guard.js';
@@ -8,6 +8,7 @@ import { TRIED_NODES } from './node-options.js';
 import { Redirector } from './redirector.js';
 
 delete process.env[TRIED_NODES];
-addressGuard.outside ??= new Redirector(fileURLToPath(import.meta.url));
+if (addressGuard.outside === null)
+  addressGuard.setOutside(new Redirector(fileURLToPath(import.meta.url)));
 
 export { addressGuard };

@@ -2,20 +2,47 @@
 import { Socket } from 'node:net';
 import { ReplacedMethod } from './replaced-method.js';
 
-/**
- * An array of bulk strings, as client libraries send, or the start of one. Inline commands look like the lines of other
- * protocols, so only the two that empty a server count.
- */
-const REQUEST = /^(\*(\d+(\r(\n(\$|$)|$)|$)|$)|flush(all|db)\b)/i;
-const INSPECTED_BYTES = 16;
+/** An array of bulk strings, as client libraries send, or the start of one. */
+const RESP = /^\*(\d+(\r(\n(\$|$)|$)|$)|$)/;
+/** Inline commands look like the lines of other protocols, so only those count that change something. */
+const INLINE_WRITE = new RegExp(
+  `^(?:${[
+    'flush(all|db)|shutdown|swapdb|multi|config|acl|debug|cluster|function|script|eval(sha)?|fcall',
+    'replicaof|slaveof|failover|del(ex|ifeq)?|unlink|rename(nx)?|move|copy|restore(-asking)?|migrate|sort|publish',
+    'h?p?expire(at)?|h?persist|append|(incr|decr)(ex)?|h?get(del|set|ex)|bit(op|field)|pf(add|merge|debug)|phpathdel',
+    String.raw`geo(add|radius\w*)|x(group|ack\w*|nack|claim|autoclaim|readgroup|setid)|\w+store|(json|ft|ts|bf)\.\w+`,
+    String.raw`[bhlmprsxz]{0,3}(set|add|push|pop|rem|del|trim|move|insert|(in|de)crby)(n?e?x|range\w*|bit|min|max|float|lpush)?`,
+  ].join('|')})(?:\\s|$)`,
+  'i',
+);
+/** The lines of HTTP and of memcached that begin with the same words. */
+const OTHER_LINE = /^(\S+ \S+ HTTP\/|(set|add|append) \S+ \d+ \d+ \d+|(incr|decr) \S+ \d+)/i;
+/** Upstash's clients name themselves, or ask for what only its Redis has. */
+const REST =
+  /^[A-Z]+ \S+ HTTP\/1.*\r\n(.+\r\n)*?upstash-(encoding:|sync-token:|telemetry-sdk:.*@(upstash\/redis|vercel\/kv))/i;
+/** What may come before a request: the handshake of a proxy, or inline commands that change nothing. */
+const PREAMBLE =
+  /^(CONNECT \S+ HTTP[\s\S]*?\r\n\r\n|PROXY .*\r\n|(ping|auth|hello|select|info|client|echo|dbsize|keys|scan|exists|type|p?ttl|get(?! \S+ HTTP))\b.*\r?\n)*/i;
+/** The first byte of each message of SOCKS. */
+const SOCKS_VERSIONS = [1, 4, 5];
+const INSPECTED_BYTES = 2048;
+const INSPECTED_CHUNKS = 16;
 
 type Chunk = string | Uint8Array;
 type Done = (error: Error) => void;
 /** Returns the error with which to refuse a request; undefined to let it pass. */
 type Judge = (socket: Socket) => Error | undefined;
 
+/** What the start of a write says about its socket. */
+export function verdictOn(written: string): 'request' | 'other' | 'undecided' {
+  const start = written.replace(PREAMBLE, '');
+  if (start === '' || SOCKS_VERSIONS.includes(start.charCodeAt(0))) return 'undecided';
+  const isInline = INLINE_WRITE.test(start) && !OTHER_LINE.test(start);
+  return isInline || RESP.test(start) || REST.test(start) ? 'request' : 'other';
+}
+
 export class RequestGuard {
-  /** The client sockets that have written nothing yet. */
+  /** The client sockets whose protocol is not known yet. */
   private readonly unchecked = new WeakMap<Socket, Judge>();
 
   constructor() {
@@ -41,11 +68,11 @@ export class RequestGuard {
     const connected = (socket as { _parent?: Socket | null })._parent ?? socket;
     const judge = this.unchecked.get(socket) ?? this.unchecked.get(connected);
     if (judge === undefined) return undefined;
-    const start = chunks.slice(0, INSPECTED_BYTES).map(startOf).join('');
-    if (start === '') return undefined;
+    const verdict = verdictOn(chunks.slice(0, INSPECTED_CHUNKS).map(startOf).join(''));
+    if (verdict === 'undecided') return undefined;
     this.unchecked.delete(socket);
     this.unchecked.delete(connected);
-    const error = REQUEST.test(start) ? judge(socket) : undefined;
+    const error = verdict === 'request' ? judge(socket) : undefined;
     if (error === undefined) return undefined;
     done(error);
     return true;

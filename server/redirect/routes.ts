@@ -13,10 +13,16 @@ export interface PortRoute extends Address {
 
 export interface Routes {
   readonly ports: readonly PortRoute[];
-  /** The other addresses that may get RESP requests, as in `ProjectFile`. */
+  /** The real servers that may get requests, as in `ProjectFile`. */
   readonly allow: readonly string[];
-  /** Whether a request to any other address is refused. Otherwise it causes a warning. */
-  readonly isStrict: boolean;
+  /** The other addresses at which the run itself listens, by `addressKey`. */
+  readonly own: readonly string[];
+  /** The directory of started-servers.ts. */
+  readonly started?: string | undefined;
+  /** The variables that a program outside Node gets if they are missing, because it could load them from a `.env` file. */
+  readonly variables: NodeJS.ProcessEnv;
+  /** Those that the parent has added. A Node process does not need them, and removes them. */
+  readonly added?: NodeJS.ProcessEnv | undefined;
   /** If the ports lead to the server of a test: the `workerId` of its process. */
   readonly testWorker?: string | undefined;
   /** Under `valkey-ts exec`: its run directory. */

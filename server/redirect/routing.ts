@@ -1,6 +1,7 @@
-/** Decides where a connection goes, and whether a request may leave. These functions have no state or side effects. */
+/** Decides where a connection goes, and whether a request may leave. These functions change nothing. */
 import { type Address, addressKey, hostKey } from './address.js';
 import { type PortRoute, type Routes, routedPort } from './routes.js';
+import { startedAddresses } from './started-servers.js';
 
 /** What a thread knows about an address when a socket connects to it. */
 export interface AddressFacts {
@@ -15,9 +16,9 @@ export interface AddressFacts {
   readonly isRouted: boolean;
 }
 
-type Destination = 'claim' | 'listener' | 'preset' | 'ancestor' | 'nowhere' | 'network';
+export type SocketPath = 'claim' | 'listener' | 'preset' | 'ancestor' | 'nowhere' | 'network';
 
-export function destinationOf(facts: AddressFacts): Destination {
+export function destinationOf(facts: AddressFacts): SocketPath {
   if (facts.isClaimed) return 'claim';
   if (!facts.isGuarded) return 'network';
   if (facts.hasListener) return 'listener';
@@ -25,48 +26,22 @@ export function destinationOf(facts: AddressFacts): Destination {
   return facts.isRouted ? 'ancestor' : 'nowhere';
 }
 
-/** The rules of a thread for requests that use the network. */
-export interface RequestRules {
-  readonly routes: Pick<Routes, 'allow' | 'isStrict'> | null;
-  /** The active preset, with the contents of `valkey-ts.config.json`. */
-  readonly preset: { readonly file: Pick<Routes, 'allow'> | null } | null;
-  /** The addresses of this thread's listeners, by `addressKey`. */
-  readonly listening: readonly string[];
-  /** The addresses in `REDIS_URL` and the other variables, by `addressKey`. */
-  readonly inVariables: readonly string[];
-  /** Returns the addresses of the standalone servers that were started under `exec`, by `addressKey`. */
-  readonly started?: () => readonly string[];
-}
-
-export function rejectsUnknownAddresses({ preset, routes }: RequestRules): boolean {
-  return Boolean(routes?.isStrict || preset?.file);
-}
-
-export function allowedBy({ listening, preset, routes }: RequestRules): string[] {
-  return [...new Set([...(routes?.allow ?? []), ...(preset?.file?.allow ?? []), ...listening])];
-}
-
 /**
- * What happens to a RESP request that is about to use the network.
+ * Whether a request may use the network.
  *
  * @param aliases - Other names of the host, or other paths of the Unix socket.
  */
-export function verdictOn(
+export function isAllowed(
   address: Address,
   aliases: readonly string[],
-  rules: RequestRules,
-): 'allow' | 'warn' | 'reject' {
-  if (rules.routes === null && rules.preset === null) return 'allow';
+  { allow, own, started }: Pick<Routes, 'allow' | 'own' | 'started'>,
+): boolean {
   const keys = [address.host, ...aliases].flatMap((host) => [
     addressKey({ ...address, host }),
     `${hostKey(host)}:*`,
   ]);
   const isIt = (key: string) => keys.includes(key);
-  if (allowedBy(rules).some(isIt) || rules.started?.().some(isIt)) return 'allow';
-  // A preset would serve this address, but that of the ancestor does not know it.
-  const isMeantForAncestor =
-    rules.preset === null && rules.inVariables.includes(addressKey(address));
-  return rejectsUnknownAddresses(rules) || isMeantForAncestor ? 'reject' : 'warn';
+  return allow.some(isIt) || own.some(isIt) || startedAddresses(started).map(addressKey).some(isIt);
 }
 
 /** The addresses that the routes lead to the same server as this one, by `addressKey`. */

@@ -72,6 +72,11 @@ export function isMarkedDown(run: string | undefined, port: number): boolean {
   return run !== undefined && hasFile(join(run, `down-${port}`));
 }
 
+/** See started-servers.ts. */
+export function startedDirectory(run: string): string {
+  return join(run, 'servers');
+}
+
 /** The directory of the `node` wrapper, which restores the preload after a shell has replaced `NODE_OPTIONS`. */
 export function wrapperDirectory(run: string): string {
   return join(run, 'bin');

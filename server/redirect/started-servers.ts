@@ -1,42 +1,49 @@
 /**
- * The standalone servers that the command of `valkey-ts exec` has started. The guard lets requests reach them.
+ * The standalone servers that a test run has started. The guard lets requests reach them.
  *
- * Each has a file in the run directory, named after its process ID, that lists its addresses. An address is listed only
+ * Each has a file in one directory, named after its process ID, that lists its addresses. An address is listed only
  * once it is bound, because it may belong to a real server. Clients can connect a moment earlier, so the file is empty
  * while the server binds, and readers wait for that to end.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { blockThread } from '../../datatypes/event-loop.js';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { blockThread, onExit } from '../../datatypes/event-loop.js';
 import type { Address } from './address.js';
 
-const DIRECTORY = 'servers';
 const MAX_WAIT_MS = 2000;
 
-export function acceptStartedServers(run: string): void {
-  mkdirSync(join(run, DIRECTORY));
+/** Names the directory for a run without `exec`. The first server creates it. */
+export function newStartedDirectory(): string {
+  // An import would slow down each process that has the preload.
+  const crypto: typeof import('node:crypto') = createRequire(process.execPath)('node:crypto');
+  const directory = resolve(tmpdir(), `valkey-ts-servers-${crypto.randomUUID()}`);
+  onExit(() => attempt(() => rmSync(directory, { force: true, recursive: true })));
+  return directory;
 }
 
 /** Call it before binding. @returns A function that lists the bound addresses, and may be called again. */
-export function announceServer(run: string): (addresses: readonly Address[]) => void {
-  const path = join(run, DIRECTORY, `${process.pid}`);
+export function announceServer(directory: string): (addresses: readonly Address[]) => void {
+  const path = join(directory, `${process.pid}`);
+  attempt(() => mkdirSync(directory, { mode: 0o700 }));
   attempt(() => writeFileSync(path, ''));
   process.once('exit', () => attempt(() => rmSync(path)));
   return (addresses) =>
     attempt(() => writeFileSync(path, JSON.stringify(addresses, ['host', 'port'])));
 }
 
-export function startedAddresses(run: string | undefined): Address[] {
-  if (run === undefined) return [];
-  const names = attempt(() => readdirSync(join(run, DIRECTORY))) ?? [];
-  return names.flatMap((pid) => attempt(() => addressesOf(run, Number(pid))) ?? []);
+export function startedAddresses(directory: string | undefined): Address[] {
+  if (directory === undefined) return [];
+  const names = attempt(() => readdirSync(directory)) ?? [];
+  return names.flatMap((pid) => attempt(() => addressesOf(directory, Number(pid))) ?? []);
 }
 
 /** @throws {Error} When the process has ended. */
-function addressesOf(run: string, pid: number): Address[] {
+function addressesOf(directory: string, pid: number): Address[] {
   for (let ms = 0; ms < MAX_WAIT_MS; ms++) {
     process.kill(pid, 0);
-    const text = readFileSync(join(run, DIRECTORY, `${pid}`), 'utf8');
+    const text = readFileSync(join(directory, `${pid}`), 'utf8');
     if (text !== '') return JSON.parse(text);
     blockThread(1);
   }

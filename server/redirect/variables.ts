@@ -1,198 +1,224 @@
-/** The environment variables through which applications find their server: `REDIS_URL`, `VALKEY_HOST` and so on. */
+/** Finds the environment variables that name a Valkey or Redis: `REDIS_URL`, `CELERY_BROKER_URL`, `CACHE_REDIS_HOST` and so on. */
 import { URL } from 'node:url';
 import type { UrlLogin } from '../clients/state/transport.js';
 import {
   type Address,
+  addressKey,
   DEFAULT_PORT,
   formatAddress,
+  hostKey,
   isHttpUrl,
   isIpv6Host,
   isLocalhost,
   readAddress,
 } from './address.js';
 
-const PREFIXES = ['REDIS', 'VALKEY'];
+export type Env = NodeJS.ProcessEnv;
+
+/** Of the usual variables, which a setup adds if they are missing. */
+export const PREFIXES = ['REDIS', 'VALKEY'];
 export const DEFAULT_ADDRESS: Address = { host: 'localhost', port: DEFAULT_PORT };
 
-/** An address in the environment: a `_URL` variable, or a pair of `_HOST` and `_PORT`. */
+/** An entry of `allow` that is not an address. */
+export const VARIABLE_NAME = /^[A-Z][A-Z\d]*_[A-Z\d_]*$/;
+
+const NAMES_REDIS = /(^|[^a-z])(redis|valkey)(cloud|togo|host|port|url|[^a-z]|$)/i;
+/** Programs that run beside a server, and have addresses of their own. */
+const NAMES_TOOL =
+  /^VALKEY_TS_|(redis|valkey)[^a-z]*(commander|insight|exporter|g?ui|admin|http|rest|metrics)(_|$)/i;
+const HOST_NAME = /^(|.*(?:_|redis|valkey))(host|hostname|addr|address|endpoint|ip|server)$/i;
+const PORT_NAME = /^(.*(?:_|redis|valkey))port$/i;
+const ADDRESS_NAME =
+  /(redis|valkey|ur[li]|dsn|sock(et)?|addr(ess)?|host|node|server|endpoint|sentinel|cluster|connection(_?string)?)(e?s)?$/i;
+const REST_NAME = /(redis_rest|kv_rest_api)_url$/i;
+/** Upstash's other products have the same domain. */
+const REST_HOST =
+  /^(?!qstash[.-])[\w-]+(?<!-vector|-search|-kafka)\.(upstash\.io|kv\.vercel-storage\.com)$/i;
+
+const SCHEME = String.raw`(?<![\w+-])(?:\w{1,16}[+-])?(?:rediss?|valkeys?|sentinel)(?:[+-]\w{1,16})?:\/\/`;
+const WHOLE_URL = new RegExp(`^${SCHEME}(?!.*://)`, 'is');
+/** A URL among others, or in JSON. It may list several hosts. */
+const INNER_URL = new RegExp(
+  String.raw`${SCHEME}(?:[^\s/"']*@)?(?:[^\s/?,;"'\\]|,(?![\w+-]*:\/\/))*(?:[/?][^\s,;"'\\]*)?`,
+  'gi',
+);
+/** An element of a list such as `a:7000,b:7000` or `cache:6379,password=secret`. */
+const LISTED_ADDRESS =
+  /(?<=^|[,;\s])(?:[^\s,;@]{0,256}@)?(?:\[[\da-f:]+\]|[a-z][\w.-]*|\d+(?:\.\d+){3}):\d{2,5}(?:\/\d+)?(?=$|[,;\s])/gi;
+
+/** An address in the environment: a URL in a variable, or a pair of variables for a host and a port. */
 export interface NamedAddress {
-  readonly prefix: string;
-  /** The variable or variables, for messages. Their values may contain a password. */
+  /** The variable with the URL or the host. */
   readonly name: string;
-  /** The value of a `_URL` variable. */
+  /** Set for a pair, of which one variable may be missing. */
+  readonly portName?: string;
+  /** The URL, `host:port` or path, and where it begins in the value. It may contain a password. */
   readonly url?: string;
+  readonly at?: number;
   /** Undefined if the value is invalid. */
   readonly address: Address | undefined;
   /** The credentials in the URL, and those in the `_USERNAME` and `_PASSWORD` variables. */
   readonly logins: readonly UrlLogin[];
 }
 
-export function isAddressVariable(name: string): boolean {
+export function isUsualVariable(name: string): boolean {
   return /^(REDIS|VALKEY)_(URL|HOST|PORT)$/.test(name);
 }
 
-export function addressesIn(env: NodeJS.ProcessEnv): NamedAddress[] {
-  return PREFIXES.flatMap((prefix) => {
-    const [url, host, port] = ['URL', 'HOST', 'PORT'].map((part) =>
-      env[`${prefix}_${part}`]?.trim(),
-    );
-    const logins = separateLogins(env, prefix);
-    const found: NamedAddress[] = [];
-    if (url) {
-      const [name, address] = [`${prefix}_URL`, validAddress(url)];
-      found.push({ prefix, name, url, address, logins: [...loginsIn(url), ...logins] });
-    }
-    if (host || port) {
-      const name = `${prefix}_HOST and ${prefix}_PORT`;
-      const address = joinedAddress(host || 'localhost', port);
-      found.push({ prefix, name, address, logins: [...loginsIn(host ?? ''), ...logins] });
-    }
-    return found;
-  });
+/** Whether a host serves only the REST API of a hosted Redis. */
+export function isRestHost(host: string): boolean {
+  return REST_HOST.test(hostKey(host));
 }
 
-/** The addresses that are served by default: `localhost:6379`, and those in the environment except for REST URLs. */
-export function usualAddresses(env: NodeJS.ProcessEnv): Address[] {
-  const named = addressesIn(env).filter(({ url }) => !isHttpUrl(url));
-  return [DEFAULT_ADDRESS, ...named.flatMap(({ address }) => address ?? [])];
-}
-
-/** All credentials in the environment, for a server that does not require them. */
-export function optionalLogins(env: NodeJS.ProcessEnv): UrlLogin[] {
-  const logins = [...addressesIn(env).flatMap(({ logins }) => logins), ...separateLogins(env)];
-  return logins.map((login) => ({ ...login, isOptional: true }));
-}
-
-/** The credentials of `_USERNAME` and `_PASSWORD`. A client may send the password with or without the username. */
-export function separateLogins(env: NodeJS.ProcessEnv, only?: string): UrlLogin[] {
-  return (only === undefined ? PREFIXES : [only]).flatMap((prefix) => {
-    const [user, password = ''] = [env[`${prefix}_USERNAME`], env[`${prefix}_PASSWORD`]];
-    const users = [...(user ? [user] : []), ...(password ? ['default'] : [])];
-    return users.map((name) => ({ user: name, password, isOptional: true }));
-  });
-}
-
-export function invalidVariable({ name, url }: NamedAddress): TypeError {
-  const advice =
-    url === undefined
-      ? 'they must be a host and a port number'
-      : 'it must be host:port, the path of a socket, or a URL such as redis://host';
-  return new TypeError(`Cannot serve ${name} in tests: ${advice}`);
-}
-
-/** Changes the variables of `named` to another address. Each keeps its form, login and database, but not TLS. */
-export function repoint(
-  env: NodeJS.ProcessEnv,
-  named: NamedAddress,
-  to: Address,
-  password = '',
-): void {
-  if (named.url !== undefined) {
-    env[named.name] = named.address ? inFormOf(named.url, to, password) : urlAt(to, '', password);
-    return;
+/** @param isServer - Tells of further addresses that are servers, whatever a variable is called. */
+export function addressesIn(given: Env, isServer = (_: Address): boolean => false): NamedAddress[] {
+  const env = textsOf(given);
+  const found = new Map<string, NamedAddress[]>();
+  for (const [name, value = ''] of Object.entries(env)) {
+    if (value.trim() === '' || NAMES_TOOL.test(name.replace(REST_NAME, ''))) continue;
+    const isRedis = (address?: Address): boolean =>
+      address !== undefined && (address.port === DEFAULT_PORT || isServer(address));
+    const pair = pairAt(env, name, isRedis);
+    // Either variable of a pair leads to it.
+    found.set(pair?.name ?? name, pair ? [pair] : urlsIn(env, name, value, isRedis));
   }
-  const host = env[`${named.prefix}_HOST`]?.trim() ?? '';
-  const port = env[`${named.prefix}_PORT`]?.trim() ?? '';
-  setPair(env, named.prefix, to);
-  if (named.address && hasPort(host)) env[`${named.prefix}_HOST`] = inFormOf(host, to, password);
-  if (port.includes('://')) env[`${named.prefix}_PORT`] = urlAt(to, port);
+  return [...found.values()].flat();
 }
 
-/** Whether the value of a `_HOST` variable is a URL or `host:port`. */
-function hasPort(host = ''): boolean {
-  return host.includes(':') && !isIpv6Host(host) && !host.endsWith(']');
+/** jest's `process.env`, and the `env` of a child, may have values of any type. */
+function textsOf(env: Env): Env {
+  return Object.fromEntries(Object.entries(env).map(([name, value]) => [name, value?.toString()]));
 }
 
-/** How a setup changes the variables. @param hasDefaults - Whether it adds the missing ones although it listens. */
-export function pointerFor(listens: boolean, hasDefaults: boolean): typeof pointAll {
-  if (!listens) return pointAll;
-  return (env, ...rest) => {
-    const all = { ...env };
-    if (hasDefaults) pointAll(all, ...rest);
-    pointExisting(env, ...rest);
-    for (const name of Object.keys(all).filter(isAddressVariable)) env[name] ||= all[name];
+type IsRedis = (address?: Address) => boolean;
+
+function pairAt(env: Env, given: string, isRedis: IsRedis): NamedAddress | undefined {
+  const stem = (HOST_NAME.exec(given) ?? PORT_NAME.exec(given))?.[1];
+  if (stem === undefined) return undefined;
+  const inCase = (word: string): string => {
+    const model = given.slice(stem.length);
+    if (!/[a-z]/.test(model)) return stem + word.toUpperCase();
+    return stem + (/^[A-Z]/.test(model) ? word : word.toLowerCase());
   };
+  const isPort = PORT_NAME.test(given);
+  const [name, portName] = [isPort ? inCase('Host') : given, inCase('Port')];
+  const [host = '', port] = [env[name]?.trim(), env[portName]?.trim()];
+  const address = joinedAddress(host || 'localhost', port);
+  const logins = [...loginsIn(host), ...separateLogins(env, stem)];
+  const pair = { name, portName, address, logins };
+  if (isUsualVariable(name)) return pair;
+  // `REDIS_SERVER` may be a program, and `REDIS_ADDR` a list.
+  const isHost =
+    /host(name)?$/i.test(name) || (/^[\w.-]+$/.test(host) && (port || host.includes('.')));
+  const isNamed = NAMES_REDIS.test(name) || (host && port && isRedis(address));
+  return address && isHost && isNamed && !/,|:\/\//.test(host) ? pair : undefined;
 }
 
-/** As `pointAll`, but adds no variables, and leaves those alone for which `served` returns their own address. */
-export function pointExisting(
-  ...[env, first, served, password = '']: Parameters<typeof pointAll>
-): void {
-  for (const named of addressesIn(env)) {
-    const to = (named.address && served(named.address)) ?? first;
-    if (to === named.address) continue;
-    const hostName = `${named.prefix}_HOST`;
-    const portName = `${named.prefix}_PORT`;
-    const needsHost = env[hostName] !== undefined || !isLocalhost(to);
-    // The new host with the default port could be a real server.
-    const needsPort =
-      env[portName] !== undefined || !(hasPort(env[hostName]) || to.port === DEFAULT_PORT);
-    repoint(env, named, to, String(password));
-    if (!needsHost) delete env[hostName];
-    if (!needsPort) delete env[portName];
+function urlsIn(env: Env, name: string, value: string, isRedis: IsRedis): NamedAddress[] {
+  const logins = separateLogins(env, name.replace(/[a-z]+$/i, ''));
+  const named = (url: string, at: number): NamedAddress => {
+    const own = isHttpUrl(url) ? [] : loginsIn(url);
+    return { name, url, at, address: validAddress(url), logins: [...own, ...logins] };
+  };
+  const text = value.trim();
+  const whole = () => named(text, value.indexOf(text));
+  const all = (pattern: RegExp) =>
+    [...value.matchAll(pattern)].map((one) => named(one[0], one.index));
+  if (WHOLE_URL.test(text) || (isUsualVariable(name) && !/:\/\/.*:\/\//.test(text)))
+    return [whole()];
+  if (isHttpUrl(text)) {
+    const { address } = whole();
+    return address && (REST_NAME.test(name) || isRestHost(address.host)) ? [whole()] : [];
   }
+  const isNamed = NAMES_REDIS.test(name) && ADDRESS_NAME.test(name);
+  if (/^(tcp|tls|unix):\/|^\/[^:]*\.sock(et)?$/.test(text))
+    return isNamed || (/:\d/.test(text) && isRedis(validAddress(text))) ? [whole()] : [];
+  if (text.includes('://')) return all(INNER_URL);
+  if (text.search(LISTED_ADDRESS) !== 0) return [];
+  return all(LISTED_ADDRESS).filter(({ address }) => isNamed || isRedis(address));
+}
+
+/** The variables that a client reads together with this one. */
+export function namesOf({ name, portName, url }: NamedAddress): string[] {
+  return [name, ...(portName ? [portName] : []), ...(isHttpUrl(url) ? tokenNamesOf(name) : [])];
+}
+
+/** The variables with the tokens for a REST URL. */
+export function tokenNamesOf(name: string): [string, string] {
+  const stem = name.replace(/_?URL$/i, '');
+  return [`${stem}_TOKEN`, `${stem}_READ_ONLY_TOKEN`];
 }
 
 /**
- * Sets all the variables, so that they lead to `first`.
+ * Whether `allow` lists a variable or its address.
  *
- * @param served - For the address that a variable had: where the server is that has it; undefined if none does.
- * @param password - For URLs that have no login.
+ * `localhost:*` is meant for the containers that tests start, so it does not lead `REDIS_URL` to a developer's own server.
  */
-export function pointAll(
-  env: NodeJS.ProcessEnv,
-  first: Address,
-  served: (earlier: Address) => Address | undefined,
-  password: unknown = '',
-): void {
-  const found = addressesIn(env).filter(({ url }) => !isHttpUrl(url));
-  const urls = found.filter(({ url }) => url !== undefined);
-  const target = (named?: NamedAddress) => (named?.address && served(named.address)) ?? first;
-  for (const prefix of PREFIXES) {
-    const url = urls.find((one) => one.prefix === prefix) ?? urls[0];
-    const pair = found.find((one) => one.prefix === prefix && one.url === undefined);
-    if (url?.prefix === prefix) repoint(env, url, target(url), String(password));
-    else env[`${prefix}_URL`] = urlAt(target(url ?? pair), url?.url ?? '', String(password));
-    if (pair !== undefined) repoint(env, pair, target(pair), String(password));
-    else setPair(env, prefix, target(url));
-  }
+export function isAllowedVariable(
+  { address, name, portName }: NamedAddress,
+  allow: readonly string[],
+): boolean {
+  if (allow.includes(name) || allow.includes(portName ?? name)) return true;
+  if (address === undefined) return false;
+  const mayMatchHost = !(
+    isLocalhost(address) &&
+    (isUsualVariable(name) || address.port === DEFAULT_PORT)
+  );
+  return (
+    allow.includes(addressKey(address)) ||
+    (mayMatchHost && allow.includes(`${hostKey(address.host)}:*`))
+  );
 }
 
-function setPair(env: NodeJS.ProcessEnv, prefix: string, { host, port }: Address): void {
-  env[`${prefix}_HOST`] = host;
-  env[`${prefix}_PORT`] = String(port);
+/** The addresses that are served by default: `localhost:6379`, and those in the usual variables except for REST URLs. */
+export function usualAddresses(env: Env, allow: readonly string[] = []): Address[] {
+  const all = addressesIn(env).filter(({ url }) => !isHttpUrl(url));
+  const real = all.filter((one) => isAllowedVariable(one, allow));
+  const isReal = (address: Address): boolean =>
+    real.some((one) => one.address && addressKey(one.address) === addressKey(address));
+  const usual = all.flatMap(({ address, name }) =>
+    address && isUsualVariable(name) ? address : [],
+  );
+  return [DEFAULT_ADDRESS, ...usual].filter((one) => !isReal(one));
 }
 
-/** An application whose variable has no scheme adds one itself, or splits the value at the colon. */
-function inFormOf(earlier: string, address: Address, password: string): string {
-  if (/^\/|:\//.test(earlier)) return urlAt(address, earlier, password);
-  return urlAt(address, earlier).replace(/^\w+:\/\//, '');
+/** All credentials in the environment, for a server that does not require them. */
+export function optionalLogins(env: Env): UrlLogin[] {
+  const separate = PREFIXES.flatMap((prefix) => separateLogins(textsOf(env), `${prefix}_`));
+  const logins = [...addressesIn(env).flatMap(({ logins }) => logins), ...separate];
+  return logins.map((login) => ({ ...login, isOptional: true }));
 }
 
-function urlAt(address: Address, earlier: string, password = ''): string {
-  if (address.port === 0) return `unix://${address.host}`;
-  const before = isHttpUrl(earlier) ? undefined : parseUrl(earlier);
-  const scheme = /^(valkey|tcp)(?=s?:\/)|^(\w+[+-])?sentinel(?=:\/)/i.exec(earlier)?.[0] ?? 'redis';
-  const url = new URL(`${scheme}://${formatAddress(address)}`);
-  url.username = before?.username ?? '';
-  url.password = before?.password || (url.username ? '' : encodeURIComponent(password));
-  // Without a name, valkey-cli would log in as a user whose name is empty.
-  if (url.password && !before?.password) url.username = 'default';
-  const query = [...(before?.searchParams ?? [])].filter(([name]) => !/^(ssl|tls)/i.test(name));
-  for (const [name, value] of query) url.searchParams.append(name, value);
-  // The path is the database, or the name of a Sentinel's primary.
-  if (validAddress(earlier)?.port) url.pathname = before?.pathname ?? '';
-  if (url.pathname.length <= 1 && url.searchParams.get('db'))
-    url.pathname = `/${url.searchParams.get('db')}`;
-  return url.href;
+/** The credentials in the variables that begin with `stem`. A client may send the password with or without the username. */
+function separateLogins(env: Env, stem: string): UrlLogin[] {
+  if (stem === '') return [];
+  const [user, password = ''] = [
+    env[`${stem}USERNAME`] ?? env[`${stem}USER`],
+    env[`${stem}PASSWORD`],
+  ];
+  const users = [...(user ? [user] : []), ...(password ? ['default'] : [])];
+  return users.map((name) => ({ user: name, password, isOptional: true }));
 }
 
-function validAddress(text: string): Address | undefined {
+export function invalidVariable({ name, portName }: NamedAddress): TypeError {
+  return new TypeError(
+    portName
+      ? `Cannot serve ${name} and ${portName} in tests: they must be a host and a port number`
+      : `Cannot serve ${name} in tests: it must be host:port, the path of a socket, or a URL such as redis://host`,
+  );
+}
+
+export function validAddress(text: string): Address | undefined {
   try {
-    return readAddress(text);
+    return readAddress(withOneHost(text).replace(/^\w+\+socket:/, 'unix:'));
   } catch {
     return undefined;
   }
+}
+
+/** The URL of a cluster or of Sentinels may list several hosts. */
+function withOneHost(text: string): string {
+  return text.replace(/^([^/]*\/\/(?:[^/]*@)?[^/?,@]*),[^/?@]*(?=[/?]|$)/, '$1');
 }
 
 /** The host may include a port. Docker and Kubernetes set `REDIS_PORT` to a URL, such as `tcp://10.0.0.1:6379`. */
@@ -205,9 +231,12 @@ function joinedAddress(host: string, port: string | undefined): Address | undefi
     : undefined;
 }
 
-function parseUrl(text: string): URL | undefined {
+export function parseUrl(text: string): URL | undefined {
   // The URL of a Unix socket has no host, which the parser requires after credentials.
-  const url = (text.includes('://') ? text : `redis://${text}`).replace('@/', '@localhost/');
+  const url = (text.includes('://') ? withOneHost(text) : `redis://${text}`).replace(
+    '@/',
+    '@localhost/',
+  );
   return URL.canParse(url) ? new URL(url) : undefined;
 }
 

@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Periods } from '../../replication/sentinel/state.js';
-import { filePath } from '../config/file-path.js';
+import { inputPath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 
 const MAX_WAITING = 256;
@@ -77,9 +77,9 @@ export class SentinelScripts {
     const { background, config } = this.context;
     const [path = '', ...args] = script.words;
     const process = spawn(
-      filePath(config.values, path),
+      inputPath(config, path),
       args.map((word) => Buffer.from(word, 'latin1').toString()),
-      { cwd: config.path('dir'), stdio: ['ignore', 'inherit', 'inherit'] },
+      { cwd: inputPath(config, '.'), stdio: ['ignore', 'inherit', 'inherit'] },
     );
     script.process = process;
     script.atMs = nowMs;

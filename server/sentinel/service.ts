@@ -12,7 +12,7 @@ import { nameResolved } from '../../replication/sentinel/resolution.js';
 import { Sentinel } from '../../replication/sentinel/sentinel.js';
 import type { Acl } from '../acl/acl.js';
 import type { SentinelDirective } from '../config/file.js';
-import { filePath } from '../config/file-path.js';
+import { inputPath } from '../config/file-path.js';
 import { rewriteConfigFile } from '../config/rewrite.js';
 import type { ServerContext } from '../context/context.js';
 import { SaveRetry } from '../context/save-retry.js';
@@ -197,7 +197,7 @@ export class SentinelService implements SentinelHost {
 
   mayRun(path: string): boolean {
     try {
-      accessSync(filePath(this.context.config.values, path), constants.X_OK);
+      accessSync(inputPath(this.context.config, path), constants.X_OK);
       return true;
     } catch {
       return false;

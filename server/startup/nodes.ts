@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { fileErrorText } from '../../persistence/strerror.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import type { Config } from '../config/config.js';
+import { DATA_NAMES } from '../config/file-path.js';
 import type { ParameterName } from '../config/parameters/table.js';
+import { StartRefused } from '../context/failures.js';
 
 /**
  * How the nodes store their data, by the prefix of their directories. A `shard` is a process, and has a `nodes.conf`. A
@@ -41,55 +43,58 @@ export function portsOfNode(config: Config, index: number, names = NODE_PORTS): 
   return new Map(used.map((name) => [name, Number(config.text(name)) + index]));
 }
 
-/** @param layout - Null if the nodes store nothing. @internal */
-export function settingsOfNode(
-  config: Config,
-  layout: StoredLayout | null,
-  index: number,
-  count: number,
-): OwnSettings {
+/** @internal */
+export function settingsOfNode(config: Config, index: number, count: number): OwnSettings {
   const { httpOrigins, httpPort } = config.values;
   const settings = portsOfNode(config, index).set('cluster-enabled', 'yes');
-  if (layout !== null) settings.set('dir', directoryOfNode(config, layout, index));
   if (httpPort === 0) return settings;
   // The console of each node connects to those of the others.
   const origins = Array.from({ length: count }, (_, i) => `:${httpPort + i}`);
   return settings.set('http-origins', [...httpOrigins, ...origins].join(' '));
 }
 
+const WRITERS = {
+  single: 'a single server',
+  shard: "the standalone server's --shards",
+  node: 'exec --shards or createCluster',
+};
+
 /**
- * The warnings for data in `dir` that was stored in another layout.
+ * Looks for data that was stored in another layout.
  *
- * @param own - Null for a single server, and `none` for a cluster that stores nothing.
+ * @param own - Null for a single server.
+ * @param warn - Is told of such data if the directory also has some in the server's own layout.
+ * @throws {StartRefused} When the server would start empty beside it.
  * @internal
  */
-export function unloadedData(config: Config, own: StoredLayout | 'none' | null): string[] {
-  const [shard, node] = [directoryOfNode(config, 'shard', 0), directoryOfNode(config, 'node', 0)];
-  const warnings: string[] = [];
-  const exists = (path: string) => {
+export function checkStoredLayout(
+  config: Config,
+  dir: string,
+  own: StoredLayout | null,
+  warn: (text: string) => void,
+): void {
+  const exists = (path: string): boolean => {
     try {
       return new SystemDisk().stat(path) !== null;
     } catch (error) {
-      warnings.push(`Cannot look for data that is not loaded: ${fileErrorText(error)}`);
+      warn(`Cannot look for data that is not loaded: ${fileErrorText(error)}`);
       return false;
     }
   };
-  if (own !== 'shard' && exists(shard)) {
-    warnings.push(
-      own === null
-        ? `${shard} belongs to a cluster: without --shards, its data is not loaded.`
-        : `${shard} is from the standalone server's --shards, and is not loaded.`,
-    );
+  const find = (layout: keyof typeof WRITERS): string | undefined =>
+    (layout === 'single' ? DATA_NAMES.map((name) => config.path(name)) : [`${layout}-0`])
+      .map((name) => join(dir, name))
+      .find(exists);
+  for (const layout of ['shard', 'node', 'single'] as const) {
+    // `--shards` can join a single server, and checks that itself.
+    if (layout === (own ?? 'single') || (layout === 'single' && own === 'shard')) continue;
+    const path = find(layout);
+    if (path === undefined) continue;
+    const text = `${path} is from ${WRITERS[layout]}, and is not loaded.`;
+    if (find(own ?? 'single') !== undefined) warn(text);
+    else
+      throw new StartRefused(
+        `${text} To use that data, start as before. To start empty, choose another dir.`,
+      );
   }
-  if (own !== 'node' && exists(node)) {
-    const origin = own === 'shard' ? 'exec --shards or createCluster' : 'a run with --shards';
-    const reason = own === 'none' ? ', because neither save nor appendonly is set' : '';
-    warnings.push(`${node} is from ${origin}, and is not loaded${reason}.`);
-  }
-  // `--shards` rejects a single server's files, or warns, by itself.
-  const names = own === 'node' ? [config.path('dbfilename'), config.path('appenddirname')] : [];
-  const single = names.map((name) => join(config.path('dir'), name)).find(exists);
-  if (single !== undefined)
-    warnings.push(`${single} is from a run without --shards, and is not loaded.`);
-  return warnings;
 }

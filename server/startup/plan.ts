@@ -7,6 +7,7 @@ import type { Config } from '../config/config.js';
 import type { Directives } from '../config/file.js';
 import type { ParameterName } from '../config/parameters/table.js';
 import { StartupFailure } from '../context/failures.js';
+import type { Endpoint } from '../context/listen.js';
 import type { OpenedSockets } from '../context/network.js';
 import type { LogWriter } from '../log/log.js';
 import { loadModules, type PlannedModule } from '../modules/startup.js';
@@ -23,12 +24,16 @@ export interface StartupPlan {
   readonly directives?: Omit<Directives, 'loadmodule'>;
   /** ACL rules by username: the option `users`. */
   readonly users: Readonly<Record<string, string>>;
-  /** Whether `dir` is deleted at exit. */
+  /** Whether the server writes to a temporary directory of its own, instead of `dir`. */
   readonly isTemporary?: boolean;
+  /** For such a server: a directory whose data it starts with. */
+  readonly sourceDir?: string | undefined;
   /** Set if the server has a log. Otherwise its warnings go to the application. */
   readonly openLog?: (config: Config) => LogWriter;
   /** Set if the program has opened the server's ports in advance. */
   readonly opened?: OpenedSockets | undefined;
+  /** Returns the reason why the server may not connect to another process, as for MIGRATE or REPLICAOF. */
+  readonly refusalOfLink?: (address: Endpoint) => Error | undefined;
   /** Prepares the server for a program: called after the modules are loaded, and before users may name commands. */
   readonly extend?: (server: Server) => void;
 }

@@ -1,15 +1,14 @@
 /** One cluster for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
 
 import type { Checkpoint } from '../in-process/checkpoint.js';
-import {
-  type Clock,
-  type ClusterOptions,
-  type StartedCluster,
-  startCluster,
-  type ValkeyCluster,
-  type ValkeyServer,
+import type {
+  Clock,
+  ClusterOptions,
+  StartedCluster,
+  ValkeyCluster,
+  ValkeyServer,
 } from '../index.js';
-import { optionsFor } from './described-servers.js';
+import { startClusterForTests } from './described-servers.js';
 import { unref } from './linger.js';
 import { serversInUse } from './server-in-use.js';
 import { type ResetOption, Suite } from './suite.js';
@@ -53,7 +52,7 @@ export class ClusterForTests<C extends Clock = Clock> {
   /** @internal */
   create(): StartedCluster {
     if (this.started !== null) return this.started;
-    const started = startCluster(optionsFor(this.options, undefined, true));
+    const started = startClusterForTests(this.options);
     this.started = started;
     unref(this.servers);
     // The first hook reports the error.

@@ -2,28 +2,31 @@
 
 import { runInThisContext } from 'node:vm';
 import { nextIteration } from '../../datatypes/event-loop.js';
-import { check } from '../../protocol/checks.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
+import { check, checkOptions } from '../../protocol/checks.js';
+import { COMMANDS } from '../commands/index.js';
+import { settingsFor } from '../config/given-settings.js';
+import { startNodes } from '../in-process/cluster/start.js';
 import { Loopback } from '../in-process/connection/loopback.js';
 import { A_CLOCK_NAME } from '../in-process/data-options.js';
-import {
-  type ClusterOptions,
-  type ServerOptions,
-  startServer,
-  type ValkeyServer,
+import { CLUSTER_OPTIONS, SERVER_OPTIONS } from '../in-process/options.js';
+import { planOf } from '../in-process/plan.js';
+import { clockOf, startPlanned } from '../in-process/start.js';
+import type {
+  ClusterOptions,
+  ServerOptions,
+  StartedCluster,
+  StartedServer,
+  ValkeyServer,
 } from '../index.js';
 import { Deployment } from '../project/deployment.js';
-import {
-  type DescribedServer,
-  findProjectFile,
-  invalidServer,
-  type ProjectFile,
-} from '../project/project-file.js';
-import { resolveOptions } from '../project/resolve-options.js';
+import { type DescribedServer, invalidServer, type ProjectFile } from '../project/project-file.js';
+import { resolveOptions, restrictionsOf } from '../project/resolve-options.js';
 import type { Address } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
-import { usualAddresses } from '../redirect/variables.js';
+import type { StartupPlan } from '../startup/plan.js';
 import { unref } from './linger.js';
 
 /** A single server, or a `Deployment`. @internal */
@@ -45,37 +48,54 @@ export function defaultDescription(): DescribedServer | undefined {
 }
 
 /**
- * Resolves the options of an in-process test server, and warns if they ignore the project's version or rules.
+ * The options and the plan of an in-process test server. It always has the project's version and rules, and works on a copy
+ * of the data in the project's `dir`.
  *
- * @param described - The entry of the file that the server follows.
- * @internal
+ * @param described - The entry of the file that the server follows in its other options too.
  */
-export function optionsFor<T extends ServerOptions | ClusterOptions>(
+function planFor<T extends ServerOptions | ClusterOptions>(
   given: T,
   described: DescribedServer | undefined,
-  isCluster = false,
-): T {
-  const applied = (described ?? similarEntry(isCluster))?.options;
-  const { options: wanted } = resolveOptions(
-    { applied },
-    { config: addressGuard.outside?.routes?.restrictions ?? {} },
-  );
-  const { ignored, options } = resolveOptions({ applied: described?.options, wanted }, given);
-  if (ignored.length > 0) {
-    warnOnce(
-      `an in-process test server ignores ${ignored.join(', ')} from valkey-ts.config.json or the command line of exec. Repeat the setting in the options of useServer or useCluster, or put it into that file and load valkey-ts/register`,
-    );
-  }
-  return options;
+  isCluster: boolean,
+): [StartupPlan, T] {
+  const servers = (
+    (addressGuard.preset?.file ?? addressGuard.outside?.project?.file) as
+      | ProjectFile
+      | null
+      | undefined
+  )?.servers;
+  const similar = servers?.find((one) => one.isCluster === isCluster) ?? servers?.[0];
+  const { config = {}, ...others } = described?.options ?? restrictionsOf(similar?.options);
+  const dirIn = (settings?: object) => [...settingsFor(['dir'], settings)].at(-1) ?? [];
+  const [key, dir] = dirIn(config);
+  const isMissing = typeof dir === 'string' && new SystemDisk().stat(dir) === null;
+  const settings = Object.entries(config).filter(([name]) => !(isMissing && name === key));
+  const ofFile = { ...others, config: Object.fromEntries(settings) };
+  const ofProject = resolveOptions(ofFile, {
+    config: addressGuard.outside?.routes?.restrictions ?? {},
+  });
+  const options = resolveOptions(ofProject, given);
+  const plan = planOf(options, COMMANDS);
+  if (plan.isTemporary || dirIn(given.config).length > 0) return [plan, options];
+  return [{ ...plan, isTemporary: true, sourceDir: plan.config.path('dir') }, options];
 }
 
-function similarEntry(isCluster: boolean): DescribedServer | undefined {
-  try {
-    const servers = findProjectFile(process.cwd(), usualAddresses(process.env))?.servers ?? [];
-    return servers.find((one) => one.isCluster === isCluster) ?? servers[0];
-  } catch (error) {
-    return void warnOnce((error as Error).message);
-  }
+/** As `startServer`, with the settings of the project. @internal */
+export function startForTests(given: ServerOptions, described?: DescribedServer): StartedServer {
+  checkOptions('start server', given, SERVER_OPTIONS);
+  return startPlanned(...planFor(given, described, false));
+}
+
+/** As `startCluster`, with the project's version and rules. @internal */
+export function startClusterForTests(given: ClusterOptions): StartedCluster {
+  checkOptions('start a cluster', given, CLUSTER_OPTIONS);
+  const [plan, options] = planFor(given, undefined, true);
+  return startNodes(plan, options, clockOf(options.clock));
+}
+
+/** What a server needs to stand in for the preset's first one. @internal */
+export function presetOptions(): ServerOptions {
+  return addressGuard.activePreset?.servesRest() ? { rest: true } : {};
 }
 
 /** Once for a run of `exec`, or else for the thread, whose test files may each have a realm. @internal */
@@ -93,10 +113,10 @@ export function warnOnce(text: string): void {
 export function startImplicit(described?: DescribedServer, usual: ServerOptions = {}): Started {
   const clock = process.env.VALKEY_TS_CLOCK || 'timers';
   check('start server', 'VALKEY_TS_CLOCK', A_CLOCK_NAME, clock);
-  const options = { clock: clock as 'timers', ...optionsFor({}, described) };
-  if (described === undefined) return alone({ ...usual, ...options });
+  const options = { ...usual, clock: (described?.options.clock ?? clock) as 'timers' };
+  if (described === undefined) return alone(options);
   try {
-    const started = isSingle(described) ? alone(options) : deployed(described, options);
+    const started = isSingle(described) ? alone(options, described) : deployed(described, options);
     // A client would hide the error by reconnecting.
     started.ready.catch((cause) =>
       nextIteration(() => {
@@ -109,14 +129,16 @@ export function startImplicit(described?: DescribedServer, usual: ServerOptions 
   }
 }
 
-function alone(options: ServerOptions): Started {
-  const { server, ready } = startServer({ ...options, listen: false });
+function alone(options: ServerOptions, described?: DescribedServer): Started {
+  const { server, ready } = startForTests({ ...options, listen: false }, described);
+  server.web.unref();
   if (addressGuard.preset?.haveTestsEnded) Loopback.of(server.engine).release();
   return { nodes: [server], servers: [server], serverAt: () => server, ready };
 }
 
-function deployed(described: DescribedServer, options: DescribedServer['options']): Started {
-  const deployment = new Deployment(described, options);
+function deployed(described: DescribedServer, given: ClusterOptions): Started {
+  const [plan, options] = planFor(given, described, described.isCluster);
+  const deployment = new Deployment(described, options, plan);
   const release = () => unref(deployment.servers);
   release();
   deployment.ready.then(release, release);

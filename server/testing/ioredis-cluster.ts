@@ -1,5 +1,4 @@
 /** The class `Cluster` of ioredis, which reaches the nodes of `createCluster` without sockets. */
-import dns from 'node:dns';
 import net from 'node:net';
 import tls from 'node:tls';
 import {
@@ -12,15 +11,16 @@ import {
 } from 'ioredis';
 import { nextTick } from '../../datatypes/event-loop.js';
 import { EngineSocket } from '../in-process/connection/engine-socket.js';
-import { DEFAULT_PORT } from '../redirect/address.js';
+import { DEFAULT_PORT, formatAddress } from '../redirect/address.js';
+import { addressGuard } from '../redirect/address-guard.js';
 import { warnOfMockOptions } from './ioredis-mock.js';
-import { isOwnHost, routeToNode, waitForCluster } from './server-in-use.js';
+import { routeToNode, waitForCluster } from './server-in-use.js';
 
 type Stream = Awaited<ReturnType<AbstractConnector['connect']>>;
 
 /**
  * The ioredis `Cluster` class. It connects to in-process nodes without sockets, except for subscriptions. Other
- * addresses go to the `useCluster` cluster if there is one, otherwise to the network.
+ * addresses go to the `useCluster` cluster if there is one. It never reaches a real server.
  */
 export const Cluster = class extends IORedisCluster {
   constructor(startupNodes: ClusterNode[], options: ClusterOptions = {}) {
@@ -32,11 +32,8 @@ export const Cluster = class extends IORedisCluster {
 } as unknown as typeof IORedisCluster;
 export type Cluster = IORedisCluster;
 
-/** Names that only this process knows stay as they are. */
-const lookUp: DNSLookupFunction = (host, done) => {
-  if (isOwnHost(host)) nextTick(() => done(null, host));
-  else dns.lookup(host, done);
-};
+/** No name needs DNS, because each leads to a test server or is rejected. */
+const lookUp: DNSLookupFunction = (host, done) => nextTick(() => done(null, host));
 
 class NodeConnector extends AbstractConnector {
   private readonly options: RedisOptions;
@@ -67,6 +64,15 @@ class NodeConnector extends AbstractConnector {
     if (found !== undefined) {
       return new EngineSocket({ host, port }, found.route, found.ready) as unknown as Stream;
     }
+    const { outside } = addressGuard;
+    if (outside !== null && !outside.leadsToTestServer({ host, port })) {
+      const message = `refused a connection to ${formatAddress({ host, port })}: the drop-in's Cluster has no test cluster. Call useCluster(), or import the client itself to reach a real one`;
+      const refuse = () => {
+        throw outside.refusal({ host, port }, message);
+      };
+      return new EngineSocket({ host, port }, refuse, Promise.resolve()) as unknown as Stream;
+    }
+    // The cluster of the preset, of `exec` or of a parent process.
     const address = { host, port, ...(family !== undefined && { family }) };
     return secure ? tls.connect({ ...address, ...secure }) : net.connect(address);
   }

@@ -68,6 +68,8 @@ function connectorTo(server: ValkeyServer | undefined, data: MockData | undefine
 }
 
 class EngineConnector extends AbstractConnector {
+  /** The client, which sets this after it has begun to connect. */
+  declare emitter?: SentinelConnector['emitter'];
   private readonly options: RedisOptions;
   private readonly given: ValkeyServer | undefined;
   /** Resolves when the client's data is loaded; null when there is none. */
@@ -87,10 +89,15 @@ class EngineConnector extends AbstractConnector {
   connect(emit: Parameters<SentinelConnector['connect']>[0]): Promise<Stream> {
     this.connecting = true;
     const open = () => {
-      if (this.hasOwnSentinel) this.bySentinel ??= new SentinelConnector(this.options);
+      if (this.hasOwnSentinel) this.bySentinel ??= this.newSentinelConnector();
       return this.bySentinel?.connect(emit) ?? this.open();
     };
     return this.loaded === null ? open() : this.loaded.then(open);
+  }
+
+  private newSentinelConnector(): SentinelConnector {
+    const connector = new SentinelConnector(this.options);
+    return Object.defineProperty(connector, 'emitter', { get: () => this.emitter });
   }
 
   override check(info: unknown): boolean {

@@ -95,7 +95,7 @@ export function enableEvents(server: Pick<ValkeyServer, 'engine'>, letters: stri
   if (setting.text !== config.text(EVENTS)) config.merge([[EVENTS, setting]]);
 }
 
-/** A `Cluster` may lead to real servers, which it must not change. @internal */
+/** A `Cluster` may lead to the servers of another process, which it cannot load. @internal */
 export function warnOfMockOptions(options: unknown): void {
   const { data, notifyKeyspaceEvents } = Object(options);
   const warn = (name: string, instead: string) =>

@@ -28,6 +28,8 @@ export class Redis extends IORedis {
   constructor();
   constructor(...args: readonly unknown[]) {
     super(...(withConnector(args) as [number]));
+    // As ioredis does for its own connector to Sentinels.
+    Object.assign(Reflect.get(this, 'connector'), { emitter: this });
   }
 
   /** The same as `new Redis(...)`. */

@@ -1,13 +1,7 @@
 /** One server for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
 import { Checkpoint } from '../in-process/checkpoint.js';
-import {
-  type Clock,
-  type ServerOptions,
-  type StartedServer,
-  startServer,
-  type ValkeyServer,
-} from '../index.js';
-import { defaultDescription, optionsFor } from './described-servers.js';
+import type { Clock, ServerOptions, StartedServer, ValkeyServer } from '../index.js';
+import { defaultDescription, presetOptions, startForTests } from './described-servers.js';
 import { unref } from './linger.js';
 import { serversInUse, setServer, unsetServer } from './server-in-use.js';
 import { type ResetOption, Suite } from './suite.js';
@@ -100,7 +94,7 @@ export class ServerForTests<C extends Clock = Clock> {
   /** @internal */
   create(): StartedServer {
     if (this.started !== null) return this.started;
-    const started = startServer(optionsFor(this.options, defaultDescription()));
+    const started = startForTests({ ...presetOptions(), ...this.options }, defaultDescription());
     this.started = started;
     this.isStopped = false;
     unref([started.server]);

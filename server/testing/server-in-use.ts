@@ -12,7 +12,12 @@ import type { ValkeyServer } from '../index.js';
 import { BUILT_IN_MODULES } from '../modules/names.js';
 import { type Address, addressKey } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
-import { defaultDescription, describedServers, startImplicit } from './described-servers.js';
+import {
+  defaultDescription,
+  describedServers,
+  presetOptions,
+  startImplicit,
+} from './described-servers.js';
 
 /** `ending`: its tests are over, and its own hooks may still run. @internal */
 export type Stage = 'declared' | 'running' | 'ending' | 'ended';
@@ -47,7 +52,7 @@ const PRECEDENCE: Readonly<Record<Stage, number>> = {
  * module holds that call up, so it then gets a provisional server.
  */
 const MAX_WAIT_MS = 1000;
-/** ioredis' `Cluster` gives up on a node after one second, so it must reach a real cluster well before that. */
+/** ioredis' `Cluster` gives up on a node after one second, so it must reach the cluster of `exec` well before that. */
 const MAX_CLUSTER_WAIT_MS = 300;
 /** The keys of the implicit servers that stand for several addresses. */
 const PRESET = 'preset';
@@ -62,8 +67,8 @@ class ServersInUse {
   suites: SuiteInUse[] = [];
   /** Servers that were created because no other was there, by `addressKey`. */
   private readonly implicit = new Map<string, ValkeyServer>();
-  /** The addresses that a `Cluster` of the drop-in has reached through the network, by `addressKey`. */
-  readonly realNodes = new Map<string, Address>();
+  /** Whether a `Cluster` of the drop-in has waited for `useCluster` in vain. */
+  hasWaitedForCluster = false;
   private waiting: { readonly ended: Promise<void>; end(): void } | null = null;
 
   /** Makes all clients use `server`. Implicit servers are closed, so their clients reconnect. */
@@ -111,7 +116,7 @@ class ServersInUse {
       all().find((one) => one === target && isOpen(one))?.run.survivors;
     for (const server of all().filter(isOpen)) {
       server.run.survivors.handOver(survivorsOf);
-      server.web.restAddresses.dropIfDisplaced();
+      server.web.restAddresses.dropIfDisplaced(server === this.ownerOf(PRESET)?.servers[0]);
     }
   }
 
@@ -148,8 +153,17 @@ class ServersInUse {
 
   /** Where clients go whose address no server has. */
   defaultAt(address: Address): RouteTarget | undefined {
-    const { address: served = address, logins } = addressGuard.presetServiceAt(address) ?? {};
+    const {
+      address: served = address,
+      isRest,
+      logins,
+    } = addressGuard.presetServiceAt(address) ?? {};
     const other = describedServers.serving(address);
+    if (isRest) {
+      const server = other === undefined ? this.defaultServer() : undefined;
+      const open = () => (server as ValkeyServer).web.restAddresses.connectAsDefault();
+      return server?.setup.rest && { server, open };
+    }
     if (other !== undefined) return { server: other.serverAt(served), logins };
     const server = this.defaultServer(keyOf(address));
     const isProvisional = server === this.implicit.get(PROVISIONAL);
@@ -180,9 +194,10 @@ class ServersInUse {
 
   private implicitServer(key: string): ValkeyServer {
     // The options of `useServer` are not known yet, so a provisional server has every module.
-    const modules = key === PROVISIONAL ? BUILT_IN_MODULES : [];
+    const usual =
+      key === PRESET ? presetOptions() : { modules: key === PROVISIONAL ? BUILT_IN_MODULES : [] };
     const described = key === PRESET ? defaultDescription() : undefined;
-    const server = this.implicit.get(key) ?? startImplicit(described, { modules }).nodes[0];
+    const server = this.implicit.get(key) ?? startImplicit(described, usual).nodes[0];
     this.implicit.set(key, server);
     return server;
   }
@@ -274,15 +289,12 @@ export function routeTo(address: Address): PendingRoute {
   return { route, ready: serversInUse.whenReady(address).catch(() => {}) };
 }
 
-/** The route of a `Cluster` of the drop-in to one of its nodes; undefined if it is to use the network. @internal */
+/** The route of a `Cluster` of the drop-in to one of its nodes; undefined if no cluster of this realm is in use. @internal */
 export function routeToNode(address: Address): PendingRoute | undefined {
   const own = () => serversInUse.ownRouteTo(address)?.();
   if (isOwnAddress(address)) return { route: own, ready: Promise.resolve() };
   const node = serversInUse.defaultNode();
-  if (node === undefined) {
-    serversInUse.realNodes.set(addressKey(address), address);
-    return undefined;
-  }
+  if (node === undefined) return undefined;
   // The client also opens real sockets, for subscriptions and after the cluster has gone.
   addressGuard.protect(address);
   const route = () => {
@@ -292,14 +304,11 @@ export function routeToNode(address: Address): PendingRoute | undefined {
   return { route, ready: node.ready.catch(() => {}) };
 }
 
-/** Gives `useCluster` time to be called, before a `Cluster` of the drop-in turns to the network. @internal */
+/** Gives `useCluster` time to be called, before a `Cluster` of the drop-in looks elsewhere. @internal */
 export async function waitForCluster(address: Address): Promise<void> {
-  const { isExpecting, realNodes } = serversInUse;
-  const isKnown = realNodes.size > 0 || isOwnAddress(address) || serversInUse.defaultNode();
-  if (isExpecting && !isKnown) await serversInUse.wait(MAX_CLUSTER_WAIT_MS);
-}
-
-/** Whether a `Cluster` of the drop-in reaches this host without DNS. @internal */
-export function isOwnHost(host: string): boolean {
-  return addressGuard.hasHost(host) || serversInUse.defaultNode() !== undefined;
+  const { hasWaitedForCluster, isExpecting } = serversInUse;
+  if (!isExpecting || hasWaitedForCluster || isOwnAddress(address) || serversInUse.defaultNode())
+    return;
+  await serversInUse.wait(MAX_CLUSTER_WAIT_MS);
+  serversInUse.hasWaitedForCluster = true;
 }

@@ -132,8 +132,6 @@ export class Suite implements SuiteInUse {
   /** The file that has the suite is being loaded. */
   declare(): void {
     serversInUse.declare(this);
-    if (this.isCluster)
-      for (const address of serversInUse.realNodes.values()) disconnectReal(address);
     testFile.atEnd(() => this.unreserve());
     this.adoption = serversInUse.adoptImplicit(this);
     // `enter` reports the error.

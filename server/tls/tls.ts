@@ -88,9 +88,13 @@ export class Tls {
     return this.isWanted && this.materials !== null ? this.materials.certificates : NO_CERTIFICATES;
   }
 
+  private get fileSettings(): ConfigValues {
+    return { ...this.config.values, dir: this.config.inputDir };
+  }
+
   /** Reads the settings and their files again. Returns why they cannot be used, as the log says; otherwise null. */
   configure(): string | null {
-    const { values } = this.config;
+    const values = this.fileSettings;
     try {
       const fileMarks = marksOf(values);
       this.use(readMaterials(values));
@@ -110,7 +114,7 @@ export class Tls {
     if (tlsAutoReloadInterval === 0 || !this.isWanted || this.materials === null) return;
     const elapsedMs = this.clock.elapsedMs();
     if (elapsedMs - this.lookedAtMs < tlsAutoReloadInterval * 1000) return;
-    if (marksOf(this.config.values) === this.fileMarks) {
+    if (marksOf(this.fileSettings) === this.fileMarks) {
       this.log.debug('TLS reload skipped: materials unchanged');
       this.lookedAtMs = elapsedMs;
       return;
@@ -128,7 +132,7 @@ export class Tls {
       throw new Error('Cannot accept with TLS: it is not configured');
     }
     if (!handshake.needsCertificate) return acceptor.begin(accepted, handshake);
-    const settings = { ...this.config.values, tlsAuthClients: 'yes' } as const;
+    const settings = { ...this.fileSettings, tlsAuthClients: 'yes' } as const;
     this.strictAcceptor ??= new Acceptor(materials.accepting, settings);
     this.strictAcceptor.begin(accepted, handshake);
   }

@@ -6,7 +6,6 @@ import { ComposeProject } from '../../server/program/init/compose-project.js';
 import { translate } from '../../server/program/init/translate.js';
 import { addressesOf, findProjectFile } from '../../server/project/project-file.js';
 import { addressKey } from '../../server/redirect/address.js';
-import { DEFAULT_ADDRESS } from '../../server/redirect/variables.js';
 import { temporaryFolder } from './program.js';
 
 export interface Fixture {
@@ -52,14 +51,10 @@ export async function translated(
   const { found, json, notes, passwordOrigins } = await translate(project);
   writeFileSync(join(cwd, 'valkey-ts.config.json'), json);
   const { defaults, servers = [] } = JSON.parse(json);
-  const described = findProjectFile(cwd, [DEFAULT_ADDRESS]).servers;
+  const described = findProjectFile(cwd, {}).servers;
   const served = described.flatMap((one) => [...addressesOf(one), ...(one.implied ?? [])]);
-  if (!notes.some((note) => note.includes('exec does not add REDIS_URL')))
-    t.ok(
-      defaults && served.map(addressKey).includes('localhost:6379'),
-      'the usual ways still work',
-    );
+  t.ok(defaults && served.map(addressKey).includes('localhost:6379'), 'the usual ways still work');
   for (const check of FIXTURE_CHECKS) await check(t, { cwd, env, json, options, project });
   const report = [...found, ...notes].join('\n');
-  return { defaults, servers, server: servers[0], notes, passwordOrigins, report };
+  return { servers, server: servers[0], notes, passwordOrigins, report };
 }

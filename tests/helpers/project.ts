@@ -54,11 +54,6 @@ export function needsPython() {
   };
 }
 
-/** Removes the warnings about decoys. */
-export function withoutTakenAddresses({ stderr, ...result }) {
-  return { ...result, stderr: stderr.replace(/^valkey-ts: another process listens.*\n/gm, '') };
-}
-
 /**
  * The project also has the programs of tests/fixtures/exec.
  *
@@ -95,12 +90,7 @@ export function project(t: Test, files = {}, installed?: string) {
     child.stdin.end();
     const all = [text(child.stdout), text(child.stderr), once(child, 'exit')] as const;
     const [stdout, stderr, [code]] = await Promise.all(all);
-    // A developer may have a server on the default port.
-    const usual =
-      args[0][0] === OWN_NETWORK[0]
-        ? ''
-        : /^valkey-ts: another process listens at localhost:6379\..*\n/gm;
-    return { code, stdout, stderr: stderr.replace(usual, '') };
+    return { code, stdout, stderr };
   };
   return { cwd, run, start, write };
 }

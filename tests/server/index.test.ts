@@ -156,7 +156,11 @@ t.test('a command of defineCommand that returns no valid reply causes an error',
 });
 
 t.test('createServer accepts values with spaces, like CONFIG SET', async (t) => {
-  const config = { requirepass: ' pass  word', save: '60 1 30 100', bind: '127.0.0.1 ::1' };
+  const config = {
+    requirepass: ' pass  word',
+    'latency-tracking-info-percentiles': '50 99',
+    bind: '127.0.0.1 ::1',
+  };
   const { call } = await startServer(t, { config });
   for (const [name, value] of Object.entries(config)) {
     t.strictSame(await call('CONFIG', 'GET', name), [name, value]);

@@ -1,1 +1,3 @@
+import 'valkey-ts/register';
+
 export default { test: { setupFiles: ['valkey-ts/register'] } };

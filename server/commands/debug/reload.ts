@@ -7,7 +7,6 @@ import {
   RELOAD_OPTIONS,
 } from '../../../protocol/refusals/persistence.js';
 import { LoadFailure } from '../../persistence/loading.js';
-import { transitFile } from '../../persistence/scratch-file.js';
 import type { ServerCall } from '../../server.js';
 
 export function reload(call: ServerCall): void {
@@ -17,22 +16,18 @@ export function reload(call: ServerCall): void {
   const options = new Set<string>();
   for (let i = 2; i < call.argc; i++) options.add(readOption(call, i));
   const { config, isReplica } = server.context;
-  const file = options.has('nosave') ? null : transitFile(server.context, server.rdbSave.path);
-  const { path } = file ?? server.rdbSave;
   const rules = {
     empties: !options.has('noflush'),
     replaces: options.has('merge'),
     dropsExpired: !config.values.importMode && !isReplica,
   };
   try {
-    if (!options.has('nosave') && !server.rdbSave.save(path)) throw BARE_ERROR;
-    server.loading.loadNow(rules, path);
+    if (!options.has('nosave') && !server.rdbSave.save()) throw BARE_ERROR;
+    server.loading.loadNow(rules);
   } catch (error) {
     if (!(error instanceof LoadFailure)) throw error;
     if (!error.isHarmless) server.context.shutdown.end(1);
     throw RELOAD_FAILED;
-  } finally {
-    file?.release();
   }
   if (options.has('noflush')) server.modules.fileMerged();
   server.context.log.notice('DB reloaded by DEBUG RELOAD');

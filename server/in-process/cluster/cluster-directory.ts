@@ -7,9 +7,7 @@ import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { SystemDisk } from '../../../persistence/system-disk.js';
 import { wholeNumber } from '../../../protocol/checks.js';
-import type { Config } from '../../config/config.js';
 import { removeStaleFilesIn } from '../../persistence/stale-files.js';
-import { directoryOfNode } from '../../startup/nodes.js';
 import { failure, unreadable } from '../storage.js';
 import type { ValkeyServer } from '../valkey-server.js';
 import type { ClusterMember } from './cluster-member.js';
@@ -29,7 +27,7 @@ interface LayoutFile {
 export class ClusterDirectory {
   layout: ClusterLayout;
   private readonly disk = new SystemDisk();
-  private readonly config: Config;
+  private readonly isWritable: boolean;
   private readonly path: string;
   private readonly file: string;
   private readonly shards: number;
@@ -40,9 +38,10 @@ export class ClusterDirectory {
   private savedText = '';
   private isSaveDue = false;
 
-  constructor(config: Config, shards: number, nodeCount: number) {
-    this.config = config;
-    this.path = config.path('dir');
+  /** @param isWritable - False if the nodes work on copies of their files. */
+  constructor(path: string, isWritable: boolean, shards: number, nodeCount: number) {
+    this.isWritable = isWritable;
+    this.path = path;
     this.file = join(this.path, LAYOUT_FILE);
     this.shards = shards;
     this.layout = newLayout(shards, nodeCount);
@@ -60,7 +59,7 @@ export class ClusterDirectory {
   }
 
   private pathOf(index: number): string {
-    return directoryOfNode(this.config, 'node', index);
+    return join(this.path, `node-${index}`);
   }
 
   /**
@@ -133,6 +132,7 @@ export class ClusterDirectory {
       return primary === i || !hasSaved || stored[i]?.history !== stored[primary]?.history;
     });
     moveStrayKeys(nodes, sources, layout);
+    if (!this.isWritable) return;
     for (const { engine } of nodes.slice(0, 1))
       removeStaleFilesIn(this.path, this.disk, engine.context.log);
     this.save(nodes);
@@ -166,7 +166,7 @@ export class ClusterDirectory {
 
   /** After a failed startup, removes the subdirectories that it has created, which would count as nodes next time. */
   removeUnused(): void {
-    for (let i = this.storedCount; i < this.layout.length; i++) {
+    for (let i = this.storedCount; this.isWritable && i < this.layout.length; i++) {
       try {
         this.disk.removeFolder(this.pathOf(i));
       } catch {

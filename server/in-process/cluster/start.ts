@@ -1,13 +1,13 @@
 /** Starts the servers of a test's cluster, each with its own ports and files. */
 
 import type { Clock } from '../../../datatypes/clock.js';
-import { persists } from '../../persistence/scratch-file.js';
-import { settingsOfNode, unloadedData } from '../../startup/nodes.js';
+import { settingsOfNode } from '../../startup/nodes.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { DEFAULT_SHARDS } from '../data-options.js';
 import { LocalNetwork } from '../network/local-network.js';
 import type { ClusterOptions } from '../options.js';
-import { planWith } from '../plan-settings.js';
+import { planIn, planWith } from '../plan-settings.js';
+import { checkLayout } from '../storage.js';
 import { ClusterDirectory } from './cluster-directory.js';
 import { ClusterMember } from './cluster-member.js';
 import { newLayout } from './layout.js';
@@ -32,19 +32,28 @@ export function startNodes(
   const { addresses = [], data = {}, port, replicas = 0, shards = DEFAULT_SHARDS } = options;
   const { recordCommands, seed, tls } = options;
   const network = new LocalNetwork(clock);
-  const sharesDir = !persists(plan.config.values);
   const count = shards * (1 + replicas);
-  const directory = sharesDir ? null : new ClusterDirectory(plan.config, shards, count);
+  const dir = plan.isTemporary ? plan.sourceDir : plan.config.path('dir');
+  const unused: string[] = [];
+  if (dir !== undefined) checkLayout(plan.config, dir, 'node', (text) => unused.push(text));
+  const directory =
+    dir === undefined ? null : new ClusterDirectory(dir, !plan.isTemporary, shards, count);
   const ports = Array.from({ length: count }, (_, i) =>
     listed.length > 0 ? listed[i] : port && port + i,
   );
   const setupOf = (i: number) => {
-    const settings = settingsOfNode(plan.config, sharesDir ? null : 'node', i, count);
+    const settings = settingsOfNode(plan.config, i, count);
     let busPort = FIRST_BUS_PORT + i;
     while (ports.includes(busPort)) busPort += count;
     // An in-process server takes its port from its options.
     settings.set('cluster-port', busPort).delete('port');
-    return { clock, plan: planWith(plan, settings), recordCommands, seed, sharesDir, tls };
+    return {
+      clock,
+      plan: planWith(planIn(plan, `node-${i}`), settings),
+      recordCommands,
+      seed,
+      tls,
+    };
   };
   const nodes: ClusterMember[] = [];
   try {
@@ -58,10 +67,7 @@ export function startNodes(
     directory?.removeUnused();
     throw error;
   }
-  if (!sharesDir || plan.parameters.includes('dir')) {
-    for (const text of unloadedData(plan.config, sharesDir ? 'none' : 'node'))
-      nodes[0]?.warnings.urgent(text);
-  }
+  for (const text of unused) nodes[0]?.warnings.urgent(text);
   const cluster = new ValkeyCluster(nodes, clock, network, data);
   const readerOf = (i: number) =>
     new ClusterMember({ ...setupOf(i), listen: false, network: new LocalNetwork(clock) });

@@ -82,7 +82,6 @@ export class ValkeyCluster<C extends Clock = Clock> {
     await beginCluster(this.members, layout);
     this.initialView = viewOf(this.router.informed);
     await this.loadInitialData();
-    for (const node of this.nodes) node.run.storage.markUnchanged();
   }
 
   private async loadInitialData(): Promise<void> {

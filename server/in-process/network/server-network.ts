@@ -3,7 +3,7 @@
  * everything else by the system. Clients always use the system. In memory, nothing is encrypted.
  */
 import { EventEmitter } from 'node:events';
-import type net from 'node:net';
+import net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Replica } from '../../../replication/replicas.js';
 import type { Endpoint } from '../../context/listen.js';
@@ -26,6 +26,8 @@ export interface MemoryAddress extends Endpoint {
 }
 
 export class ServerNetwork implements Network {
+  /** See `StartupPlan`. */
+  refusalOfLink: ((address: Endpoint) => Error | undefined) | undefined;
   /** Whether the server has ever reached a server of another process. */
   private hasReachedOut = false;
   private readonly member: NetworkMember;
@@ -69,6 +71,8 @@ export class ServerNetwork implements Network {
 
   connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
     if (!this.local.carries(address, isSecure)) {
+      const refusal = isInProcess(address) ? undefined : this.refusalOfLink?.(address);
+      if (refusal !== undefined) return new net.Socket().destroy(refusal);
       const socket = this.system.connect(address, isSecure, () => {
         this.hasReachedOut ||= !isInProcess(address);
         opened();

@@ -4,7 +4,7 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { stripVTControlCharacters } from 'node:util';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import type { Config } from '../../config/config.js';
-import { filePath } from '../../config/file-path.js';
+import { inputPath } from '../../config/file-path.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { isSecret, looksGenerated, secretsInText } from './secret-values.js';
@@ -98,9 +98,10 @@ function secretsOfConfig(config: Config): string[] {
   });
 }
 
-function aclFileOf({ values }: Config): string {
+function aclFileOf(config: Config): string {
+  const { aclfile } = config.values;
   try {
-    return values.aclfile === '' ? '' : readFileSync(filePath(values, values.aclfile), 'latin1');
+    return aclfile === '' ? '' : readFileSync(inputPath(config, aclfile), 'latin1');
   } catch {
     // A test has deleted it. The passwords that clients have used are known from their requests.
     return '';

@@ -73,7 +73,7 @@ async function addressOf({ flags }: CliOptions): Promise<Address> {
   // Under `exec`. Bun and Deno have not loaded the preload yet.
   const { outside } = (await import('../../redirect/preload.js')).addressGuard;
   const isDefault = !['-h', '-p', '-s'].some((flag) => flag in flags);
-  return (isDefault && outside?.substituteFor?.(address)) || address;
+  return (isDefault && outside?.substituteFor(address)) || address;
 }
 
 async function requestOf({ command, flags }: CliOptions): Promise<readonly CliArgument[]> {

@@ -18,6 +18,8 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly command: readonly [string, ...string[]];
   /** Has the values of `parameters`, and the settings of modules. */
   readonly config: Config;
+  /** Whether `dir` is on the command line, and not only in a configuration file. */
+  readonly hasDir: boolean;
   /** `--strict`. */
   readonly failsOnRejections: boolean;
   readonly isolates: boolean;
@@ -33,9 +35,10 @@ All settings of the server work here too, such as --emulate redis@7.0, --bundle,
 --requirepass or --shards 3. They override valkey-ts.config.json.
 
 The command gets REDIS_URL, REDIS_HOST, REDIS_PORT and the same variables with
-VALKEY_. Its Node processes reach the server at localhost:6379 too, and their
-requests to other servers are rejected. With --listen, clients in any language
-reach it there, and no variables are added. See docs/exec.md.
+VALKEY_. Other variables that name a Redis, also in .env files, lead to the
+server too. Node processes reach it at localhost:6379, and their requests to
+other servers are rejected. With --listen, clients in any language reach it
+there. The command does not start beside another server. See docs/exec.md.
 
 With VALKEY_TS_REPORT=directory, a failed run writes an HTML report there.
 
@@ -57,7 +60,7 @@ export function readArguments(args: readonly string[]): ExecArguments {
     .option('--dir <path>', 'keep the data in this directory between runs (default: keep nothing)')
     .option('--port <number>', 'TCP port on 127.0.0.1 (default: a free one)')
     .option('--listen', 'open real sockets at the served addresses (default: localhost:6379)')
-    .option('--no-listen', 'override "listen" in valkey-ts.config.json')
+    .option('--no-listen', 'start beside a real server, because all clients run in Node')
     .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to the end of PATH')
     .option('--no-programs', 'override "programs" in valkey-ts.config.json')
     .option('--isolate', 'give each Node test worker its own copy of the server')
@@ -99,6 +102,7 @@ export function readArguments(args: readonly string[]): ExecArguments {
     ...loaded,
     command: [file, ...rest],
     config,
+    hasDir: /^dir /im.test(loaded.lines),
     failsOnRejections: Boolean(strict),
     isolates: Boolean(isolate),
     listen,

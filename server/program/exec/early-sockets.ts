@@ -8,8 +8,9 @@ import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { type Endpoint, listenPaused } from '../../context/listen.js';
 import type { OpenedSockets } from '../../context/network.js';
 import { backlogOf } from '../../network/bind-addresses.js';
+import { ipsOf } from '../../redirect/local-servers.js';
 import type { PlannedServer } from './listen-plan.js';
-import { ipsOf, isWithoutIpv6 } from './sockets.js';
+import { isWithoutIpv6 } from './sockets.js';
 
 type Accept = (accepted: net.Socket) => void;
 

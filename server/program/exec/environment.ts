@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../context/own-files.js';
+import { pointVariables } from '../../project/point-variables.js';
 import { addressesOf, type ProjectFile } from '../../project/project-file.js';
 import { RESTRICTIONS } from '../../project/resolve-options.js';
 import { type Address, addressKey, distinct, isHttpUrl } from '../../redirect/address.js';
@@ -16,12 +17,13 @@ import {
   routedPort,
   WORKER_VARIABLES,
 } from '../../redirect/routes.js';
-import { preferWrapper, writeVariables } from '../../redirect/run-directory.js';
-import { addressesIn, isAddressVariable, pointerFor } from '../../redirect/variables.js';
+import { preferWrapper, startedDirectory, writeVariables } from '../../redirect/run-directory.js';
+import { isUsualVariable } from '../../redirect/variables.js';
 import type { ExecArguments } from './arguments.js';
 import { writeNodeWrapper } from './node-wrapper.js';
 import { addPrograms } from './programs.js';
-import type { ExecSetup } from './setup.js';
+import type { RunVariables } from './run-variables.js';
+import { type ExecSetup, isPortOf } from './setup.js';
 import { socketPaths } from './sockets.js';
 
 /** Where one entry of `valkey-ts.config.json` is served. */
@@ -31,6 +33,8 @@ export interface ServedPorts {
   readonly sockets: readonly Address[];
   /** Its first node, and then the others and its Sentinels. */
   readonly servers: readonly { readonly port: number; readonly tlsPort: number }[];
+  /** The port of the REST API that stands for those in the variables; 0 without one. */
+  readonly restPort: number;
   /** The port of the server that one of the described addresses leads to. */
   portAt(address: Address): number;
 }
@@ -41,8 +45,10 @@ const local = (port: number): Address => ({ host: LOOPBACK_ADDRESS, port });
 
 /** The variables name the first server. @param run - The run directory, in which this stores the files that they refer to. */
 export function environmentFor(
-  { servers, setup }: ServedPorts,
+  { restPort, servers, setup }: ServedPorts,
   routes: Routes,
+  file: ProjectFile,
+  variables: RunVariables,
   run: string,
   tell: (text: string) => void,
 ): NodeJS.ProcessEnv {
@@ -51,12 +57,25 @@ export function environmentFor(
     const port = routedPort(routes.ports, address);
     return port === undefined || port === NO_SERVER_PORT ? undefined : local(port);
   };
-  const env: NodeJS.ProcessEnv = { ...process.env, [ROUTES_VARIABLE]: JSON.stringify(routes) };
-  const { described, plan } = setup;
-  const point = pointerFor(routes.listening !== undefined, described.implied !== undefined);
-  point(env, local(servers[0]?.port ?? 0), served, plan.config.path('requirepass'));
-  const isOurs = ([name]: [string, unknown]) => name === ROUTES_VARIABLE || isAddressVariable(name);
-  writeVariables(run, Object.fromEntries(Object.entries(env).filter(isOurs)));
+  const env = { ...variables.env };
+  pointVariables(env, file, variables.fromFiles, {
+    first: local(servers[0]?.port ?? 0),
+    rest: local(restPort || NO_SERVER_PORT),
+    served,
+    isOwn: (address) => routes.own.includes(addressKey(address)),
+    listens: routes.listening !== undefined,
+    password: setup.plan.config.path('requirepass'),
+  });
+  const only = (isWanted: (name: string) => boolean) =>
+    Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
+  env[ROUTES_VARIABLE] = JSON.stringify({
+    ...routes,
+    variables: only((name) => variables.fileNames.includes(name)),
+  });
+  writeVariables(
+    run,
+    only((name) => name === ROUTES_VARIABLE || isUsualVariable(name)),
+  );
   const flag = preloadFlag(preloadPath(run), run);
   env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
   writeNodeWrapper(run, flag);
@@ -71,6 +90,7 @@ export function environmentFor(
 export function routesOf(
   served: readonly ServedPorts[],
   file: ProjectFile,
+  { named }: RunVariables,
   args: ExecArguments,
   run: string,
 ): Routes {
@@ -80,6 +100,15 @@ export function routesOf(
   const paths = socketPaths(sockets);
   const restrictions = RESTRICTIONS.filter((name) => args.parameters.includes(name));
   const isDirect = (address: Address) => [...tls, ...paths].includes(addressKey(address));
+  const [first] = served as [ServedPorts];
+  const others = named.filter(
+    ({ address }) => !served.some(({ setup }) => isPortOf(setup, address)),
+  );
+  const http = served.flatMap(({ servers: { length }, setup }) => {
+    const { httpPort } = setup.plan.config.values;
+    const all = Array.from({ length }, (_, i) => local(httpPort + i));
+    return all.filter((one) => isPortOf(setup, one)).map(addressKey);
+  });
   const ports: PortRoute[] = [
     // Clients with a TLS option connect to these too.
     ...servers.map(({ port }) => ({ ...local(port), to: port })),
@@ -88,15 +117,22 @@ export function routesOf(
         .filter((one) => !(file.listen && isDirect(one)))
         .map((one) => ({ ...one, to: portAt(one) })),
     ),
-    // The guard would not recognize the requests of a REST client.
-    ...addressesIn(process.env).flatMap(({ address, url }) =>
-      address && isHttpUrl(url) ? { ...address, to: NO_SERVER_PORT } : [],
-    ),
+    ...(first.restPort === 0 ? [] : [{ ...local(first.restPort), to: first.restPort }]),
+    ...others.flatMap(({ address, name, url }) => {
+      if (isHttpUrl(url)) return { ...address, to: first.restPort || NO_SERVER_PORT };
+      // The file decides whether the usual variables stand for its first server.
+      const isLeftOut = isUsualVariable(name) && !first.setup.described.hasUsualAddresses;
+      return isLeftOut || isDirect(address)
+        ? []
+        : { ...address, to: first.servers[0]?.port ?? NO_SERVER_PORT };
+    }),
   ];
   return {
     ports: distinct(ports),
-    allow: [...file.allow, ...tls, ...paths],
-    isStrict: true,
+    allow: file.allow,
+    own: [...tls, ...http, ...paths],
+    started: startedDirectory(run),
+    variables: {},
     run,
     hasPrograms: file.programs,
     isolation: args.isolates ? 'possible' : undefined,

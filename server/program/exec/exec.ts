@@ -7,15 +7,20 @@
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { FatalConfigError } from '../../config/file.js';
+import { DATA_NAMES } from '../../config/file-path.js';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
-import { NAMING_PARAMETERS } from '../../project/data-directory.js';
+import { EnvFiles } from '../../project/env-files.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
-import { addressKey } from '../../redirect/address.js';
-import { acceptStartedServers } from '../../redirect/started-servers.js';
-import { addressesIn, invalidVariable, usualAddresses } from '../../redirect/variables.js';
+import {
+  addressesIn,
+  type Env,
+  invalidVariable,
+  isUsualVariable,
+  usualAddresses,
+} from '../../redirect/variables.js';
 import { acceptRequests } from '../../redirect/worker-servers.js';
 import { type ExecArguments, readArguments } from './arguments.js';
 import { runCommand } from './command.js';
@@ -25,7 +30,8 @@ import { Interrupts } from './interrupts.js';
 import { listenPlanFor, type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
 import { flushOutput, openOutput } from './output-relay.js';
 import { RunServers } from './run-servers.js';
-import { checkIsolation, needsEngine, setupOf } from './setup.js';
+import { type RunVariables, variablesFor } from './run-variables.js';
+import { checkIsolation, isPortOf, needsEngine, setupOf, withVariables } from './setup.js';
 import { checkAddresses } from './sockets.js';
 
 /**
@@ -42,22 +48,22 @@ export async function exec(given: readonly string[]): Promise<void> {
   let stopCommand = async (): Promise<unknown> => undefined;
   try {
     const args = readArguments(given);
-    const file = projectFor(args);
+    const envFiles = new EnvFiles(process.cwd());
+    const file = projectFor(args, { ...envFiles.preferred, ...process.env });
     for (const warning of [...args.warnings, ...warningsFor(file, args)]) tell(warning);
     const opening = reportFolder() === '' ? [] : openOutput();
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
-    acceptStartedServers(run);
     if (args.isolates) acceptRequests(run);
-    const planned = await planAll(file, args, join(run, 'data'));
+    const { planned, variables } = await planAll(file, envFiles, args, given);
     const opened = await openEarly(early, planned, args);
-    const startEngines = () => RunServers.start(planned, args, run, early, opened);
+    const startEngines = () => RunServers.start(planned, file, args, run, early, opened);
     const first = opened === undefined ? await startEngines() : undefined;
     const served = opened ?? first?.running ?? [];
     if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
-    const plainRoutes = routesOf(served, file, args, run);
+    const plainRoutes = routesOf(served, file, variables, args, run);
     const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
-    const env = environmentFor(served[0] as ServedPorts, routes, run, tell);
+    const env = environmentFor(served[0] as ServedPorts, routes, file, variables, run, tell);
     const interrupts = new Interrupts();
     const output = await opening;
     const command = runCommand(args.command, env, interrupts, output, tell);
@@ -78,10 +84,10 @@ export async function exec(given: readonly string[]): Promise<void> {
   }
 }
 
-function projectFor({ config, listen, programs }: ExecArguments): ProjectFile {
-  const addresses = usualAddresses(process.env);
-  const dataNames = NAMING_PARAMETERS.map((name) => config.path(name));
-  const file = findProjectFile(process.cwd(), addresses, dataNames) ?? {
+function projectFor({ config, listen, programs }: ExecArguments, env: Env): ProjectFile {
+  const addresses = usualAddresses(env);
+  const dataNames = DATA_NAMES.map((name) => config.path(name));
+  const file = findProjectFile(process.cwd(), env, dataNames) ?? {
     servers: [{ origin: '', addresses, hasUsualAddresses: true, options: {}, isCluster: false }],
     allow: [],
   };
@@ -95,24 +101,26 @@ function projectFor({ config, listen, programs }: ExecArguments): ProjectFile {
 /** @throws {Error} When a setting is invalid, or an address is taken. */
 async function planAll(
   file: ProjectFile,
+  envFiles: EnvFiles,
   args: ExecArguments,
-  temporary: string,
-): Promise<PlannedServer[]> {
-  const planned = file.servers.map((described, i) => {
-    const setup = setupOf(described, i, args, temporary);
-    if (args.isolates) checkIsolation(setup);
-    const isOptional = described.listenIfFree === true && args.listen === undefined;
-    return { setup, listening: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN, isOptional };
-  });
-  const taken = await checkAddresses(
-    file.servers.flatMap(addressesOf),
-    planned.flatMap(({ isOptional, listening }) => (isOptional ? [] : listening.sockets)),
-    tell,
+  given: readonly string[],
+): Promise<{ planned: PlannedServer[]; variables: RunVariables }> {
+  const setups = file.servers.map((described, i) => setupOf(described, i, args));
+  if (args.isolates) setups.forEach(checkIsolation);
+  const variables = variablesFor(file, envFiles, (address) =>
+    setups.some((one) => isPortOf(one, address)),
   );
-  return planned.map((one) => {
-    const isTaken = one.listening.sockets.some((address) => taken.includes(addressKey(address)));
-    return isTaken ? { ...one, listening: WITHOUT_LISTEN } : one;
-  });
+  const planned = setups.map((setup, i) => ({
+    setup: withVariables(setup, i, variables),
+    listening: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN,
+  }));
+  const served = [
+    ...file.servers.flatMap((one) => [...addressesOf(one), ...(one.implied ?? [])]),
+    ...variables.named.map(({ address }) => address),
+  ];
+  const sockets = planned.flatMap(({ listening }) => listening.sockets);
+  if (file.listen !== false) await checkAddresses(served, sockets, given);
+  return { planned, variables };
 }
 
 /** Opens the ports of all servers, or of none if the engine must come first. */
@@ -132,6 +140,7 @@ async function openEarly(
       const servers = [{ port, tlsPort: 0 }];
       served.push({
         portAt: () => port,
+        restPort: 0,
         servers,
         setup: one.setup,
         sockets: one.listening.sockets,
@@ -151,12 +160,19 @@ function addressTextOf({ servers, setup: { described, options } }: ServedPorts):
   return `redis://${LOOPBACK_ADDRESS}:${servers[0]?.port}${isCluster ? ' (cluster)' : ''}`;
 }
 
-function warningsFor({ servers }: ProjectFile, { parameters }: ExecArguments): string[] {
-  const invalid = addressesIn(process.env).filter(({ address }) => address === undefined);
+function warningsFor({ servers }: ProjectFile, { hasDir, parameters }: ExecArguments): string[] {
+  const invalid = addressesIn(process.env).filter(
+    ({ address, name }) => address === undefined && isUsualVariable(name),
+  );
   const stopped = servers.filter(({ options }) => options.clock === 'manual');
   return [
     ...invalid.map((named) => invalidVariable(named).message),
     ...(parameters.includes('dir') ? [] : servers.flatMap(({ dirWarning }) => dirWarning ?? [])),
+    ...(parameters.includes('dir') && !hasDir
+      ? [
+          'the dir of the configuration file is read, but not changed. To keep the data of this run, pass --dir',
+        ]
+      : []),
     ...stopped.map(
       ({ origin }) =>
         `${origin} has a manual clock. Under exec, its time stands still except for CLOCK ADVANCE`,

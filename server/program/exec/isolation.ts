@@ -1,9 +1,6 @@
 /** `valkey-ts exec --isolate`: gives each test worker a copy of the shared servers. See redirect/worker-servers.ts. */
 
-import { mkdtempSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { join } from 'node:path';
 import { type Clock, ManualClock, SystemClock, sleep } from '../../../datatypes/clock.js';
 import { collectGarbage } from '../../../datatypes/heap.js';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
@@ -49,10 +46,9 @@ export function serveWorkers(
     const lifeline = connect(port, LOOPBACK_ADDRESS).resume();
     // `close` could come after the requests of a teardown.
     const ended = new Promise((resolve) => lifeline.on('end', resolve).on('error', resolve));
-    const dir = mkdtempSync(join(run, 'data-'));
     const copies: ValkeyServer[] = [];
     try {
-      for (const [i, one] of shared.entries()) await startCopy(one, join(dir, `${i}`), copies);
+      for (const one of shared) await startCopy(one, copies);
       copies.forEach(watch);
       report?.beginWorker(number, copies);
       answerWorker(run, port, routesTo(copies, shared, routes));
@@ -66,8 +62,6 @@ export function serveWorkers(
     garbageBytes += pageBytesOf(copies);
     await Promise.all(copies.map((server) => server.close({ save: false })));
     copies.length = 0;
-    // What cannot be removed yet goes with the run directory.
-    await rm(dir, { recursive: true }).catch(() => {});
     // V8 does not count the pages of an arena, so it would keep those of many closed servers.
     if (garbageBytes < MAX_GARBAGE_BYTES) return;
     collectGarbage();
@@ -86,14 +80,15 @@ export function serveWorkers(
 /** @param copies - The servers of the worker, to which this adds one. */
 async function startCopy(
   { deployment, plan: sharedPlan, setup }: RunningServer,
-  dir: string,
   copies: ValkeyServer[],
 ): Promise<void> {
   const [shared] = deployment.nodes;
   while (shared.lifetime.pendingRestarts > 0)
     await sleep(shared.lifetime.outageClock, WORKER_POLL_MS);
   const { clock, engine: original } = shared;
-  const plan = planWith(onTimeline(sharedPlan, copies), Object.entries({ dir, 'http-port': 0 }));
+  const plan = planWith(onTimeline({ ...sharedPlan, sourceDir: undefined }, copies), [
+    ['http-port', 0],
+  ]);
   const options = { ...setup.options, clock: copyOfClock(clock), data: {}, port: 0 };
   // A log lasts until the process exits, so copies share one.
   const { server, ready } = startPlanned({ ...plan, openLog: () => original.context.log }, options);
@@ -143,14 +138,24 @@ function routesTo(
   shared: readonly RunningServer[],
   { ports }: Routes,
 ): PortRoute[] {
-  const own = copies.flatMap(({ port: to }, i) => {
-    const { deployment, sockets } = shared[i] as RunningServer;
+  const own = copies.flatMap(({ port: to, web }, i) => {
+    const { deployment, restPort, sockets } = shared[i] as RunningServer;
     const addresses = [
       { host: LOOPBACK_ADDRESS, port: to },
       ...ports.filter((route) => route.to === deployment.nodes[0].port),
       ...socketPaths(sockets).map((host) => ({ host, port: 0 })),
     ];
-    return addresses.map((address) => ({ ...address, to }));
+    const rest =
+      restPort === 0
+        ? []
+        : [
+            { host: LOOPBACK_ADDRESS, port: web.restPort },
+            ...ports.filter((route) => route.to === restPort),
+          ];
+    return [
+      ...addresses.map((address) => ({ ...address, to })),
+      ...rest.map((address) => ({ ...address, to: web.restPort })),
+    ];
   });
   return distinct([...own, ...ports]);
 }

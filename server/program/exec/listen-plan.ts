@@ -3,9 +3,9 @@ import { DEFAULT_SHARDS } from '../../in-process/data-options.js';
 import type { ListedPorts } from '../../project/deployment.js';
 import { addressesOf } from '../../project/project-file.js';
 import { type Address, distinct, localPorts } from '../../redirect/address.js';
+import { isLocal } from '../../redirect/local-servers.js';
 import { DEFAULT_ADDRESS } from '../../redirect/variables.js';
 import type { ExecSetup } from './setup.js';
-import { isLocal } from './sockets.js';
 
 export interface ListenPlan extends ListedPorts {
   readonly sockets: readonly Address[];
@@ -14,8 +14,6 @@ export interface ListenPlan extends ListedPorts {
 export interface PlannedServer {
   readonly setup: ExecSetup;
   readonly listening: ListenPlan;
-  /** Whether it runs without its sockets if another process has one of them. */
-  readonly isOptional: boolean;
 }
 
 export const WITHOUT_LISTEN: ListenPlan = { sockets: [], nodePorts: [], sentinelPorts: [] };

@@ -4,6 +4,7 @@ import { loopIterations } from '../../../datatypes/event-loop.js';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
 import type { ValkeyServer } from '../../index.js';
 import { bufferStandardStreams } from '../../log/standard-output.js';
+import type { ProjectFile } from '../../project/project-file.js';
 import type { Routes } from '../../redirect/routes.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import type { StartupPlan } from '../../startup/plan.js';
@@ -15,7 +16,8 @@ import type { ServedPorts } from './environment.js';
 import { Hints } from './hints.js';
 import type { Interrupts } from './interrupts.js';
 import { serveWorkers } from './isolation.js';
-import { type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
+import { linkGuard } from './links.js';
+import type { PlannedServer } from './listen-plan.js';
 import { flushOutput, type OutputStream } from './output-relay.js';
 import { RunReport } from './run-report.js';
 import {
@@ -48,26 +50,25 @@ export class RunServers {
    */
   static async start(
     planned: readonly PlannedServer[],
+    file: ProjectFile,
     args: ExecArguments,
     run: string,
     early: EarlySockets,
     opened: readonly ServedPorts[] | undefined,
   ): Promise<RunServers> {
     const plans: StartupPlan[] = [];
-    for (const { setup } of planned) plans.push({ ...(await planFor(setup, args)), opened: early });
+    for (const { setup } of planned)
+      plans.push({
+        ...(await planFor(setup, args)),
+        opened: early,
+        refusalOfLink: linkGuard(setup, file, run),
+      });
     const running: RunningServer[] = [];
     const timeline: ValkeyServer[] = [];
-    for (const [i, { isOptional, listening, setup }] of planned.entries()) {
+    for (const [i, { listening, setup }] of planned.entries()) {
       const plan = plans[i] as StartupPlan;
       const nodePorts = opened?.[i]?.servers.map(({ port }) => port) ?? listening.nodePorts;
-      // A run that started at the same time may have taken an address since the check.
-      const withoutSockets = (error: Error) => {
-        if (opened || !isOptional || !/listen|in use/.test(error.message)) throw error;
-        tell(`${error.message}. That server uses a free port instead`);
-        return startServers(setup, plan, WITHOUT_LISTEN, timeline);
-      };
-      const started = startServers(setup, plan, { ...listening, nodePorts }, timeline);
-      running.push(await started.catch(withoutSockets));
+      running.push(await startServers(setup, plan, { ...listening, nodePorts }, timeline));
     }
     return new RunServers(running, args, run);
   }

@@ -1,9 +1,8 @@
 /** Starts and stops the servers of `valkey-ts exec`. They run in its own process, so none can outlive it. */
 
-import { resolve } from 'node:path';
 import { SystemClock } from '../../../datatypes/clock.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { byteString } from '../../../protocol/bytes/bytes.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import { COMMANDS } from '../../commands/index.js';
 import type { Config } from '../../config/config.js';
@@ -12,14 +11,13 @@ import { planOf } from '../../in-process/plan.js';
 import { restore } from '../../in-process/restore.js';
 import type { ValkeyServer } from '../../index.js';
 import type { LogWriter } from '../../log/log.js';
-import { builtInNamed } from '../../modules/names.js';
 import { importModules } from '../../modules/startup.js';
 import { bindAddress } from '../../network/bind-addresses.js';
 import { openUnixSocket } from '../../network/open-ports.js';
 import { Deployment } from '../../project/deployment.js';
 import { type Address, addressKey, formatAddress, hostKey } from '../../redirect/address.js';
+import { ipsOf } from '../../redirect/local-servers.js';
 import { markDown } from '../../redirect/run-directory.js';
-import { optionalLogins } from '../../redirect/variables.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { provideModuleApi } from '../module-api.js';
 import { makeLog } from '../program-log.js';
@@ -28,7 +26,7 @@ import { addClockCommand } from './clock-command.js';
 import type { ServedPorts } from './environment.js';
 import type { ListenPlan } from './listen-plan.js';
 import { type ExecSetup, failureOf } from './setup.js';
-import { ipsOf, isWithoutIpv6 } from './sockets.js';
+import { isWithoutIpv6 } from './sockets.js';
 
 /** Parameters that concern the process of the standalone server. */
 const NOT_APPLIED = [
@@ -48,15 +46,11 @@ export interface RunningServer extends ServedPorts {
 
 /** Adds the commands, the modules and the log to the settings of a server. */
 export async function planFor(
-  { described, moduleDir, plan: settings }: ExecSetup,
+  { described, plan: settings }: ExecSetup,
   { directives }: ExecArguments,
 ): Promise<StartupPlan> {
   const plan = planOf(described.options, COMMANDS, settings);
-  const lines = directives.loadmodule.map(([path = '', ...words]) => [
-    builtInNamed(path) ? path : byteString(resolve(moduleDir, fromByteString(path))),
-    ...words,
-  ]);
-  const imported = await importModules(plan.config, lines, provideModuleApi);
+  const imported = await importModules(plan.config, directives.loadmodule, provideModuleApi);
   return { ...plan, directives, modules: [...imported, ...plan.modules], openLog };
 }
 
@@ -86,7 +80,7 @@ export async function startServers(
     for (const server of deployment.servers) {
       const own = sockets.filter((address) => deployment.serverAt(address) === server);
       await server.lifetime.forEachEngine(async () => {
-        server.engine.authentication.logins = optionalLogins(process.env);
+        server.engine.authentication.logins = setup.logins;
         for (const address of own) await listenAt(server, address);
         showTrueSettings(server, own);
       });
@@ -94,7 +88,8 @@ export async function startServers(
     if (keepsData) saveReplicas(deployment);
     else timeline.push(...deployment.servers);
     const portAt = (address: Address) => deployment.serverAt(address).port;
-    return { deployment, plan, portAt, servers: deployment.servers, setup, sockets };
+    const { restPort } = deployment.nodes[0].web;
+    return { deployment, plan, portAt, restPort, servers: deployment.servers, setup, sockets };
   } catch (cause) {
     throw failureOf(described, cause);
   }
@@ -126,8 +121,8 @@ function saveReplicas({ nodes, sentinels }: Deployment): void {
   for (const node of nodes) {
     const save = (): void => {
       const { context, rdbSave } = node.engine;
-      const hasOwnRdb = !context.config.values.appendonly && !node.setup.sharesDir;
-      if (hasOwnRdb && context.dataset.isSettled) context.background.run(() => rdbSave.save());
+      if (!context.config.values.appendonly && context.dataset.isSettled)
+        context.background.run(() => rdbSave.save());
     };
     if (sentinels.length > 0 && node.engine.context.isReplica) save();
     node.lifetime.onRoleChange = () => node.engine.context.isReplica || save();

@@ -1,45 +1,46 @@
 /** Combines the description of a server with the command line of `valkey-ts exec`, which overrides it. */
 
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { checkOptions } from '../../../protocol/checks.js';
+import type { UrlLogin } from '../../clients/state/transport.js';
 import type { ParameterName } from '../../config/parameters/table.js';
-import { TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
-import type { ClusterOptions } from '../../in-process/options.js';
-import { type PlannedSettings, planWith, settingsOf } from '../../in-process/plan-settings.js';
+import { DEFAULT_SHARDS, TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
+import type { ClusterOptions, ServerOptions } from '../../in-process/options.js';
+import {
+  type PlannedSettings,
+  planIn,
+  planWith,
+  settingsOf,
+} from '../../in-process/plan-settings.js';
 import { type DescribedServer, invalidServer } from '../../project/project-file.js';
+import { type Address, isLocalhost } from '../../redirect/address.js';
 import type { ExecArguments } from './arguments.js';
+import type { RunVariables } from './run-variables.js';
 
 /** Parameters that only the first server gets from the command line. */
 const ADDRESS = /^((tls-|http-)?port|unixsocket)$/;
 /** Parameters whose relative paths would start at `dir`. */
-const PATH = /^(aclfile|logfile|unixsocket|tls-.*-(file|dir))$/;
+const PATH = /^(logfile|unixsocket)$/;
 /** Parameters whose files, ports or commands the engine checks when it starts. */
 const CHECKED_LATE = /^(aclfile|disabled-commands|http-port|tls-.*|unixsocket)$/;
 
 export interface ExecSetup {
   readonly described: DescribedServer;
   readonly plan: PlannedSettings;
-  /** The directory at which the paths of modules start. */
-  readonly moduleDir: string;
   /** The options that are not part of the plan. */
   readonly options: Pick<
     ClusterOptions,
     'clock' | 'data' | 'port' | 'replicas' | 'seed' | 'shards'
-  >;
+  > &
+    Pick<ServerOptions, 'rest'>;
+  /** The logins that the server accepts, although it does not require them. */
+  readonly logins: readonly UrlLogin[];
   /** Whether `dir` outlasts the run. */
   readonly keepsData: boolean;
 }
 
-/**
- * @param index - The position of the server in the file.
- * @param temporary - The directory for its files, unless `dir` is set.
- */
-export function setupOf(
-  described: DescribedServer,
-  index: number,
-  args: ExecArguments,
-  temporary: string,
-): ExecSetup {
+/** @param index - The position of the server in the file. */
+export function setupOf(described: DescribedServer, index: number, args: ExecArguments): ExecSetup {
   const options = { ...described.options, ...(index === 0 && topologyOf(described, args)) };
   const names: string[] = args.parameters.filter((name) => index === 0 || !ADDRESS.test(name));
   const overrides = new Map([...args.config.settings()].filter(([name]) => names.includes(name)));
@@ -47,17 +48,18 @@ export function setupOf(
     const given = settingsOf(options, overrides);
     const { config, parameters } = given;
     for (const setting of args.config.moduleSettings) config.moduleSettings.set(...setting);
-    const keepsData = parameters.includes('dir');
-    const isShared = index > 0 && (!keepsData || names.includes('dir'));
-    const dir = join(
-      keepsData ? config.path('dir') : temporary,
-      isShared ? `server-${index}` : '.',
+    // A configuration file is that of a real server, and so is the data in its `dir`.
+    const readsDir = names.includes('dir') && !args.hasDir;
+    const keepsData = parameters.includes('dir') && !readsDir;
+    const sourceDir = readsDir ? config.path('dir') : undefined;
+    const plan = planWith(
+      { ...given, isTemporary: !keepsData, sourceDir },
+      defaultsFor(given, keepsData),
     );
     const { clusterEnabled, port } = config.values;
     return {
       described,
-      plan: planWith({ ...given, isTemporary: !keepsData }, [...defaultsFor(given), ['dir', dir]]),
-      moduleDir: config.path('dir'),
+      plan: index > 0 && names.includes('dir') ? planIn(plan, `server-${index}`) : plan,
       options: {
         // A lone node would have no slots, and no bus through which to get any.
         ...(clusterEnabled && options.replicas === undefined && { shards: 1 }),
@@ -67,10 +69,34 @@ export function setupOf(
         ...(parameters.includes('port') && port > 0 && { port }),
       },
       keepsData,
+      logins: [],
     };
   } catch (cause) {
     throw failureOf(described, cause);
   }
+}
+
+/** Adds what the variables ask of a server. Only a single server has a REST API. */
+export function withVariables(
+  setup: ExecSetup,
+  index: number,
+  { logins, restToken: token }: RunVariables,
+): ExecSetup {
+  const { described, options } = setup;
+  const isSingle = (options.shards ?? options.replicas ?? described.sentinel) === undefined;
+  const hasRest = index === 0 && isSingle && token !== undefined;
+  return { ...setup, logins, options: hasRest ? { ...options, rest: { token } } : options };
+}
+
+/** Whether an address is the `tls-port` or `http-port` of a node, which clients reach without redirection. */
+export function isPortOf({ described, options, plan }: ExecSetup, address: Address): boolean {
+  const { httpPort, tlsPort } = plan.config.values;
+  const isCluster = !described.sentinel && (options.shards ?? options.replicas) !== undefined;
+  const count =
+    (isCluster ? (options.shards ?? DEFAULT_SHARDS) : 1) * (1 + (options.replicas ?? 0));
+  const isAfter = (first: number): boolean =>
+    first !== 0 && address.port >= first && address.port < first + count;
+  return isLocalhost(address) && (isAfter(httpPort) || isAfter(tlsPort));
 }
 
 /** Names the entry of the file, if the server has one. */
@@ -79,9 +105,12 @@ export function failureOf(described: DescribedServer, cause: unknown): unknown {
 }
 
 /** The defaults of `exec`, and paths that stay valid when each server gets its own `dir`. */
-function defaultsFor({ config, parameters }: PlannedSettings): Map<ParameterName, string> {
+function defaultsFor(
+  { config, parameters }: PlannedSettings,
+  keepsData: boolean,
+): Map<ParameterName, string> {
   const settings = new Map<ParameterName, string>([['loglevel', 'warning']]);
-  if (parameters.includes('dir')) settings.set('save', config.parameterOf('save').default);
+  if (keepsData) settings.set('save', config.parameterOf('save').default);
   for (const name of parameters) {
     settings.delete(name);
     if (PATH.test(name) && config.text(name) !== '')
@@ -114,6 +143,7 @@ export function needsEngine(
   const checkedLate = [data, modules, users, ...Object.values(directives)];
   return (
     keepsData ||
+    (plan.sourceDir ?? options.rest) !== undefined ||
     (options.shards ?? options.replicas ?? described.sentinel) !== undefined ||
     checkedLate.some((given) => Object.keys(given).length > 0) ||
     plan.config.moduleSettings.size > 0 ||

@@ -1,36 +1,36 @@
 /** The real sockets of `valkey-ts exec --listen`, and the check whether another process has a local address. */
+import { lookup } from 'node:dns';
 import { once } from 'node:events';
 import net from 'node:net';
-import { getSystemErrorName } from 'node:util';
+import { SystemClock } from '../../../datatypes/clock.js';
 import { codeOf } from '../../../protocol/thrown.js';
-import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
-import { bindHandle } from '../../context/listen.js';
+import { isOwnAddress } from '../../context/listen.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../network/bind-addresses.js';
 import {
   type Address,
   addressKey,
   distinct,
   formatAddress,
-  isLocalhost,
+  isIpHost,
   realPath,
 } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
+import {
+  howToStop,
+  IPV6_LOOPBACK,
+  ipsOf,
+  isBound,
+  isLocal,
+  probesFor,
+  WILDCARDS,
+} from '../../redirect/local-servers.js';
+import { shellQuoted } from './node-wrapper.js';
 
-const IPV6_LOOPBACK = '::1';
 const PROBE_TIMEOUT_MS = 1000;
-
-/** Whether the address is a Unix socket, or on the loopback interface. */
-export function isLocal(address: Address): boolean {
-  return address.port === 0 || isLocalhost(address) || /^127(\.\d+){3}$/.test(address.host);
-}
 
 /** The paths by which clients may know the Unix sockets among these addresses. */
 export function socketPaths(addresses: readonly Address[]): string[] {
   return addresses.flatMap(({ host, port }) => (port === 0 ? [host, realPath(host)] : []));
-}
-
-export function ipsOf(address: Address): string[] {
-  return isLocalhost(address) ? [LOOPBACK_ADDRESS, IPV6_LOOPBACK] : [address.host];
 }
 
 /** Whether a failure to listen at one of `ipsOf` only means that the system has no IPv6. */
@@ -38,27 +38,29 @@ export function isWithoutIpv6(host: string, error: unknown): boolean {
   return host === IPV6_LOOPBACK && UNAVAILABLE_ADDRESS_CODES.includes(codeOf(error));
 }
 
-/** Whether another process listens at a local address. Nothing is sent to it. */
+/** Whether another process of this machine listens at an address. Nothing is sent to it. */
 async function isTaken(address: Address): Promise<boolean> {
-  const { port } = address;
-  if (port === 0) return acceptsConnection({ path: address.host });
-  // Other systems allow binding a loopback address beside a wildcard listener.
-  const wildcards = process.platform === 'linux' ? [] : ['0.0.0.0', '::'];
-  for (const host of [...ipsOf(address), ...wildcards]) {
-    if (isBound({ host, port }) ?? (await acceptsConnection({ host, port }))) return true;
+  const { host, port } = address;
+  if (port === 0) return acceptsConnection({ path: host });
+  if (isLocal(address)) {
+    for (const one of probesFor(address))
+      if (isBound(one) ?? (await acceptsConnection(one))) return true;
+    return false;
   }
-  return false;
+  // A name may lead here too, as through /etc/hosts. That is worth a lookup only if something has the port.
+  const anywhere = [...WILDCARDS, ...ipsOf({ host: 'localhost', port })];
+  if (!anywhere.some((one) => isBound({ host: one, port }))) return false;
+  const ips = isIpHost(host) ? [host] : await ipsOfName(host);
+  return ips.filter(isOwnAddress).some((ip) => probesFor({ host: ip, port }).some(isBound));
 }
 
-/** Binds without listening, which other processes do not notice. Undefined if the runtime or the user cannot. */
-function isBound(address: Address): boolean | undefined {
-  const handle = process.versions.deno ? undefined : bindHandle(address);
-  if (handle === undefined) return undefined;
-  // libuv postpones EADDRINUSE until the next use of the handle.
-  const status = typeof handle === 'number' ? handle : handle.getsockname({});
-  if (typeof handle !== 'number') handle.close();
-  const code = status === 0 ? '' : getSystemErrorName(status);
-  return code === 'EACCES' ? undefined : code === 'EADDRINUSE';
+function ipsOfName(host: string): Promise<string[]> {
+  return new Promise((resolve) => {
+    new SystemClock({ keepsAlive: false }).after(PROBE_TIMEOUT_MS, () => resolve([]));
+    lookup(host, { all: true }, (error, found) =>
+      resolve(error ? [] : found.map(({ address }) => address)),
+    );
+  });
 }
 
 async function acceptsConnection(target: net.NetConnectOpts): Promise<boolean> {
@@ -75,32 +77,41 @@ async function acceptsConnection(target: net.NetConnectOpts): Promise<boolean> {
 }
 
 /**
- * @param served - All addresses that Node processes are redirected from.
- * @param sockets - Those at which the servers are to listen.
- * @returns The other addresses that are taken, by `addressKey`.
- * @throws {Error} When one of `sockets` is taken.
+ * @param served - The addresses that the run stands for. A program that is not redirected would reach a server there.
+ * @param sockets - Those at which its servers are to listen.
+ * @param given - The arguments after `exec`.
+ * @throws {Error} When another process has one of them.
  */
 export async function checkAddresses(
   served: readonly Address[],
   sockets: readonly Address[],
-  tell: (text: string) => void,
-): Promise<string[]> {
-  const required = sockets.map(addressKey);
-  const taken: string[] = [];
-  for (const address of distinct([...served, ...sockets]).filter(isLocal)) {
-    const text = formatAddress(address);
-    const isOfOuterRun = addressGuard.outside?.portAt(address) === address.port;
-    if (!(await isTaken(address))) continue;
-    if (required.includes(addressKey(address))) {
-      throw new Error(
-        `cannot listen at ${text}: another process is using it. Stop that server or container, give the tests another address in valkey-ts.config.json, or use --no-listen if all clients run in Node`,
-      );
-    }
-    taken.push(addressKey(address));
-    if (isOfOuterRun) continue;
-    tell(
-      `another process listens at ${text}. A client that is not redirected, such as one outside Node or in an nx task that sets NODE_OPTIONS, would use its data. Only --listen rules this out: stop that process and add the option`,
-    );
-  }
-  return taken;
+  given: readonly string[],
+): Promise<void> {
+  const { outside } = addressGuard;
+  const isOfOuterRun = (address: Address): boolean =>
+    outside !== null &&
+    (outside.isOwn(address) ||
+      outside.routes?.listening?.includes(addressKey(address)) === true ||
+      (isLocal(address) && outside.routes?.ports.some(({ to }) => to === address.port) === true));
+  const addresses = distinct([...sockets, ...served.filter((one) => !isOfOuterRun(one))]);
+  const taken = await Promise.all(addresses.map(isTaken));
+  const found = addresses.filter((_, i) => taken[i]);
+  if (found.length === 0) return;
+  const end = given.includes('--') ? given.indexOf('--') : given.length;
+  const words = given.filter((word, i) => i > end || word !== '--listen');
+  // A configuration file must stay the first argument.
+  const at = given.includes('--') ? words.indexOf('--') : 0;
+  const command = words
+    .toSpliced(at, 0, '--no-listen')
+    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : shellQuoted(word)));
+  throw new Error(
+    [
+      `another process listens at ${found.map(formatAddress).join(', ')}. The command was not started, because it could change that server's data.`,
+      ...found.map(howToStop),
+      '  Or, if all clients run in Node, where exec redirects them:',
+      `    npx valkey-ts exec ${command.join(' ')}`,
+      '  To make that the default, put this into valkey-ts.config.json:',
+      '    { "listen": false }',
+    ].join('\n'),
+  );
 }

@@ -1,8 +1,13 @@
 /** Finds the services of a Compose project: in its files, and in those that they include or extend. */
 import { basename, delimiter, dirname, resolve } from 'node:path';
-import { isFile, readSmallFile, resetTextCount } from './files.js';
+import {
+  type ComposeVariables,
+  interpolate,
+  type OutsideValue,
+  readEnvFile,
+} from '../../project/env-syntax.js';
+import { isFile, readSmallFile, resetTextCount } from '../../project/small-files.js';
 import { type ComposeScope, ComposeService, type Scoped } from './service.js';
-import { type ComposeVariables, interpolate, type OutsideValue, readEnvFile } from './variables.js';
 import { workflowServices } from './workflow.js';
 import { asList, asMap, REPLACES, readYamlDocuments, type YamlMap } from './yaml-file.js';
 

@@ -1,8 +1,9 @@
 /** Works out which commands the container of a service would run, and which files they would see. */
 import { join, posix, relative } from 'node:path';
 import { quote } from 'shell-quote';
+import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
+import { countText, isFile, MAX_BYTES, readSmallFile } from '../../project/small-files.js';
 import { readDockerfile } from './dockerfile.js';
-import { countText, isFile, MAX_BYTES, readSmallFile } from './files.js';
 import { imageParts, serverImage } from './images.js';
 import type { ComposeService, Mount } from './service.js';
 import {
@@ -12,7 +13,6 @@ import {
   type ShellCommand,
   splitCommand,
 } from './shell.js';
-import { interpolate, UNKNOWN } from './variables.js';
 
 const SHELL = /^(ba|a|da)?sh$/;
 /** Words that precede a command. */

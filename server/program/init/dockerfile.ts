@@ -1,9 +1,9 @@
 /** Reads what the Dockerfile of a service adds to its base image. */
 import { basename, posix, resolve } from 'node:path';
-import { isFile, readSmallFile } from './files.js';
+import { interpolate } from '../../project/env-syntax.js';
+import { isFile, readSmallFile } from '../../project/small-files.js';
 import type { ComposeService, Mount } from './service.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';
-import { interpolate } from './variables.js';
 
 /** One stage, including those that it is based on. */
 export interface Dockerfile {

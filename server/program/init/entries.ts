@@ -1,5 +1,6 @@
 /** Describes groups of nodes as the servers of `valkey-ts.config.json`. */
 import { isDeepStrictEqual } from 'node:util';
+import { UNKNOWN } from '../../project/env-syntax.js';
 import { sentinelCount } from '../../project/project-file.js';
 import { addressKey, hostKey, readAddress } from '../../redirect/address.js';
 import { DEFAULT_ADDRESS } from '../../redirect/variables.js';
@@ -7,11 +8,9 @@ import { valuesOf } from './directives.js';
 import type { ComposeNode } from './nodes.js';
 import { type NodeSettings, settingsOf } from './settings.js';
 import { monitorOf, type NodeGroup } from './topology.js';
-import { UNKNOWN } from './variables.js';
 
 export interface ServerEntry extends NodeSettings {
   readonly addresses: string[];
-  listenIfFree?: true;
   readonly emulate: string;
   readonly shards?: number;
   replicas?: number;
@@ -78,12 +77,11 @@ export async function entriesOf(
     }
     for (const node of entry.sentinel ? [group.nodes[0], ...group.sentinels] : group.nodes)
       if (scaleOf(node) > 1) node.service.notes.add('its scale, so it runs once');
-    const isPublished = [...group.nodes, ...group.sentinels].some(({ local }) => local.length > 0);
-    if (!isPublished && [...addresses, ...(entry.sentinel?.addresses ?? [])].some(isLocal))
-      entry.listenIfFree = true;
     const primary = group.primary && entries.get(group.primary);
-    // Another process may have that port, and a replica would copy its data.
-    const target = primary?.listenIfFree ? undefined : primary?.addresses.find(isLocal);
+    const isPublished =
+      group.primary &&
+      [...group.primary.nodes, ...group.primary.sentinels].some(({ local }) => local.length > 0);
+    const target = isPublished ? primary?.addresses.find(isLocal) : undefined;
     if (target) entry.config.replicaof = target.replace('localhost', '127.0.0.1').replace(':', ' ');
     if (primary && !target) {
       service.notes.add('its primary publishes no port, so its addresses lead to the primary');

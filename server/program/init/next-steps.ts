@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs';
 import { dirname, join, posix, resolve } from 'node:path';
 import { IS_EXECUTABLE } from '../../context/own-files.js';
+import { isFile, readSmallFile } from '../../project/small-files.js';
 import { ComposeProject } from './compose-project.js';
-import { isFile, readSmallFile } from './files.js';
 import { LOOKS_RELATED, translate } from './translate.js';
 import { asMap, type YamlMap } from './yaml-file.js';
 

@@ -1,5 +1,6 @@
 /** Finds the server processes in the containers of a project. */
 import { posix } from 'node:path';
+import { UNKNOWN } from '../../project/env-syntax.js';
 import { DEFAULT_PORT } from '../../redirect/address.js';
 import { type ServiceContainer, WRAPPER } from './container.js';
 import { linesOf, valuesOf } from './directives.js';
@@ -8,7 +9,6 @@ import { imageParts, type ServerImage, serverImage, unknownVersion } from './ima
 import { isPort, localAddresses, mappingsOf, range } from './ports.js';
 import type { ComposeService } from './service.js';
 import { CHECK_SETTINGS } from './shell.js';
-import { UNKNOWN } from './variables.js';
 
 export interface ComposeNode {
   readonly service: ComposeService;

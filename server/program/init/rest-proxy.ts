@@ -1,13 +1,13 @@
 /** Translates Upstash's proxy, serverless-redis-http, into the REST settings of the servers behind it. */
 import { unescape as decodeUrl } from 'node:querystring';
 import { REST_WORD } from '../../config/parameters/composite.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
 import { DEFAULT_PORT, hostKey } from '../../redirect/address.js';
 import type { ServiceContainer } from './container.js';
 import type { ServerEntry } from './entries.js';
 import { localAddresses } from './ports.js';
 import type { ComposeService } from './service.js';
 import type { NodeGroup } from './topology.js';
-import { UNKNOWN } from './variables.js';
 import { asMap } from './yaml-file.js';
 
 const TOKEN_FILE = '/app/srh-config/tokens.json';

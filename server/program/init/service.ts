@@ -1,9 +1,14 @@
 /** A Compose service, in one form whichever syntax the file uses. */
 import { homedir } from 'node:os';
 import { posix, resolve } from 'node:path';
-import { isFile } from './files.js';
+import {
+  type ComposeVariables,
+  interpolate,
+  type OutsideValue,
+  readEnvFile,
+} from '../../project/env-syntax.js';
+import { isFile } from '../../project/small-files.js';
 import { composeWords } from './shell.js';
-import { type ComposeVariables, interpolate, type OutsideValue, readEnvFile } from './variables.js';
 import { asList, asMap, REPLACES, type YamlMap } from './yaml-file.js';
 
 /** What the values in one Compose file refer to. */

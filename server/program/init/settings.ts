@@ -7,8 +7,8 @@ import { translated } from '../../config/redis-settings.js';
 import type { ServerOptions } from '../../in-process/options.js';
 import { createServer } from '../../index.js';
 import { type BuiltInModuleName, builtInNamed } from '../../modules/names.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
 import type { ComposeNode } from './nodes.js';
-import { UNKNOWN } from './variables.js';
 
 export interface NodeSettings {
   readonly modules: readonly BuiltInModuleName[];

@@ -1,17 +1,14 @@
 /** Translates a Compose project into the text of `valkey-ts.config.json`, and a report. */
-import { join } from 'node:path';
-import { addressKey } from '../../redirect/address.js';
-import { addressesIn } from '../../redirect/variables.js';
+
+import { UNKNOWN } from '../../project/env-syntax.js';
 import type { ComposeProject } from './compose-project.js';
 import { ServiceContainer } from './container.js';
 import { entriesOf, type ServerEntry } from './entries.js';
-import { isFile } from './files.js';
 import { nodesOf } from './nodes.js';
 import { publishedBy } from './ports.js';
 import { addRestProxies, isRestProxy, restTokensIn } from './rest-proxy.js';
 import type { ComposeService } from './service.js';
 import { groupsOf, type NodeGroup } from './topology.js';
-import { type OutsideValue, readEnvFile, UNKNOWN } from './variables.js';
 
 export interface ComposeTranslation {
   readonly json: string;
@@ -26,8 +23,6 @@ export interface ComposeTranslation {
 export const LOOKS_RELATED = /redis|valkey|sentinel|keydb|dragonfly/i;
 /** A shorter value is probably part of a password by chance. */
 const MIN_PASSWORD_PART = 4;
-/** The files from which tests usually load their variables. */
-const ENV_FILES = ['.env', '.env.local', '.env.test', '.env.test.local'];
 
 /** @throws {Error} When a file is unreadable, or a server requires a variable that is not set. */
 export async function translate(project: ComposeProject): Promise<ComposeTranslation> {
@@ -50,7 +45,6 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
   ]);
   const entries = await entriesOf(groupsOf(nodes, containers), published);
   addRestProxies(proxies, networkOf, entries, published);
-  const hidden = hiddenEnvFile(project.cwd, [...entries.values()]);
   for (const service of servers) {
     const { missing, name, notes } = service;
     if (missing.size > 0 && nodes.some((node) => node.service === service))
@@ -64,43 +58,17 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     if (mounts.some(({ target }) => /\/data\/?$/.test(target)))
       service.notes.add('its data volume; exec --dir keeps data between runs');
   return {
-    json: `${JSON.stringify({ listen: true, programs: true, defaults: !hidden || undefined, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
+    json: `${JSON.stringify({ listen: true, programs: true, defaults: true, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
     found: [...entries].map(([group, entry]) => summaryOf(group, entry)),
     notes: [
       ...project.notes,
       ...[...stopped].map(({ name }) => `${name}: its scale is 0, so it is left out`),
       ...notesOf(containers, servers).map((note) => note.replaceAll(UNKNOWN, '?')),
-      ...(hidden
-        ? [
-            `${hidden}: it names a server, so exec does not add REDIS_URL or serve the default address`,
-          ]
-        : []),
     ],
     passwordOrigins: [
       ...new Set([...entries].flatMap(([group, entry]) => passwordOrigins(group, entry, proxies))),
     ],
   };
-}
-
-/**
- * The variables of `exec` would take priority over a file that the tests load. That matters if the file names a served
- * local address other than the first, or a database or user.
- */
-function hiddenEnvFile(cwd: string, entries: readonly ServerEntry[]): string | undefined {
-  const served = entries.flatMap(({ addresses, sentinel }) => [
-    ...addresses,
-    ...(sentinel?.addresses ?? []),
-  ]);
-  return ENV_FILES.filter((name) => isFile(join(cwd, name))).find((name) => {
-    const variables = new Map<string, OutsideValue>();
-    readEnvFile(join(cwd, name), variables, () => undefined);
-    const env = Object.fromEntries([...variables].map(([key, { value }]) => [key, value]));
-    return addressesIn(env).some(({ address, url = '' }) => {
-      const key = address ? addressKey(address) : '';
-      const differs = key !== served[0] || /\/0*[1-9]\d*$|\?|\/\/(?!default:)[^:@]+:.*@/.test(url);
-      return key.startsWith('localhost:') && served.includes(key) && differs;
-    });
-  });
 }
 
 function withoutEmpty(_key: string, value: unknown): unknown {

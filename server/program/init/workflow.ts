@@ -1,7 +1,8 @@
 /** Rewrites the `services` of a GitHub workflow as those of a Compose file. */
-import { countText } from './files.js';
+
+import { UNKNOWN } from '../../project/env-syntax.js';
+import { countText } from '../../project/small-files.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';
-import { UNKNOWN } from './variables.js';
 import { asList, asMap, type YamlMap } from './yaml-file.js';
 
 interface WorkflowService {

@@ -12,7 +12,7 @@ import {
   visit,
 } from 'yaml';
 import { isPlainObject } from '../../../protocol/checks.js';
-import { unreadable } from './files.js';
+import { unreadable } from '../../project/small-files.js';
 
 export type YamlMap = Readonly<Record<string, unknown>>;
 

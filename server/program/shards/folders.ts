@@ -14,7 +14,7 @@ import { systemErrorText } from '../../../persistence/strerror.js';
 import { SystemDisk } from '../../../persistence/system-disk.js';
 import { readTextFile } from '../../../persistence/text-file.js';
 import type { Config } from '../../config/config.js';
-import { directoryOfNode, unloadedData } from '../../startup/nodes.js';
+import { checkStoredLayout, directoryOfNode } from '../../startup/nodes.js';
 import type { ReportedOffset } from '../shard-node.js';
 import { exists, readDisk, type ShardOptions, ShardsRefused } from './options.js';
 import type { PlannedNode } from './plan.js';
@@ -137,7 +137,11 @@ export function haveRun(
   }
   if (single !== undefined)
     warn(`${single} belongs to a single server: these nodes do not load it.`);
-  for (const text of unloadedData(config, 'shard')) warn(text);
+  try {
+    checkStoredLayout(config, dir, 'shard', warn);
+  } catch (error) {
+    throw new ShardsRefused((error as Error).message);
+  }
   return !isNew;
 }
 

@@ -136,7 +136,7 @@ function ownSettings(config: Config, { replicas, shards }: ShardOptions, index: 
   const { values } = config;
   const folder = directoryOfNode(config, 'shard', index);
   const count = shards * (1 + replicas);
-  const settings = settingsOfNode(config, 'shard', index, count);
+  const settings = settingsOfNode(config, index, count).set('dir', folder);
   settings.set('daemonize', 'no').set('supervised', 'no').set('pidfile', '');
   for (const name of SHARED_FILES) {
     const path = config.path(name);

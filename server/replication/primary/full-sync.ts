@@ -14,7 +14,6 @@ import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ServerContext } from '../../context/context.js';
 import type { RdbSave } from '../../persistence/rdb-save.js';
-import { transitFile } from '../../persistence/scratch-file.js';
 import type { PauseAfterFork } from '../pause-after-fork.js';
 import { deletesSyncFiles } from '../sync-files.js';
 import { DisklessTarget, type RdbTransfer, sendFile } from './rdb-transfer.js';
@@ -88,18 +87,16 @@ export class FullSyncSender {
       this.pauseAfterFork.stopIfWanted();
       return;
     }
-    const { isScratch, path, release } = transitFile(context, rdbSave.path);
+    const { path } = rdbSave;
     const saved = (isSaved: boolean) => {
       snapshotEnded(isSaved);
       if (isSaved) {
-        this.hasOwnFile ||= !isScratch;
+        this.hasOwnFile = true;
         replicas.fileSaved(served());
         for (const transfer of transfers) void this.sendFile(path, transfer);
       }
-      // Each transfer has opened it.
-      release();
     };
-    rdbSave.start(saved, contents, path);
+    rdbSave.start(saved, contents);
     this.pauseAfterFork.stopIfWanted();
   }
 

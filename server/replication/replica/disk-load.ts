@@ -16,7 +16,7 @@ import type { BulkHeader } from '../../../replication/handshake.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
-import { transitFile } from '../../persistence/scratch-file.js';
+import type { RdbSave } from '../../persistence/rdb-save.js';
 import { deletesSyncFiles } from '../sync-files.js';
 import type { RdbReceiver } from './rdb-receiver.js';
 
@@ -26,21 +26,26 @@ export class DiskLoad implements RdbReceiver {
   readonly path: string;
   private readonly context: ServerContext;
   private readonly loading: Loading;
+  private readonly rdbSave: RdbSave;
   private readonly reader: BulkReader;
-  /** Where the file stays once it is loaded; null if it is for this sync alone: see `transitFile`. */
-  private readonly finalPath: string | null;
+  /** Where the file stays once it is loaded. */
+  private readonly finalPath: string;
   private readonly file: DiskFile;
   /** Whether the old data is gone, at least in part. */
   private hasReplaced = false;
 
-  constructor(context: ServerContext, loading: Loading, header: BulkHeader) {
+  constructor(
+    context: ServerContext,
+    { loading, rdbSave }: { loading: Loading; rdbSave: RdbSave },
+    header: BulkHeader,
+  ) {
     this.context = context;
     this.loading = loading;
+    this.rdbSave = rdbSave;
     this.reader = new BulkReader(header, (bytes) => writeWhole(this.file, bytes));
     const { values } = context.config;
-    const { isScratch, path } = transitFile(context, filePath(values, newTemporaryName('', 'rdb')));
-    this.finalPath = isScratch ? null : filePath(values, values.dbfilename);
-    this.path = path;
+    this.path = filePath(values, newTemporaryName('', 'rdb'));
+    this.finalPath = filePath(values, values.dbfilename);
     this.file = this.attempt(
       'Opening the temp file needed for PRIMARY <-> REPLICA synchronization',
       () => context.disk.open(this.path, 'w'),
@@ -89,15 +94,16 @@ export class DiskLoad implements RdbReceiver {
     const { context, finalPath, path } = this;
     const { config, disk, log } = context;
     // `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's.
-    if (finalPath === null || deletesSyncFiles(config.values)) {
+    if (deletesSyncFiles(config.values)) {
       log.notice(
         'Removing the RDB file obtained from the primary. This replica has persistence disabled',
       );
       disk.discard(path);
-      if (finalPath !== null) removeQuietly(disk, finalPath);
+      removeQuietly(disk, finalPath);
       return null;
     }
     try {
+      if (!this.rdbSave.sharesFile) this.rdbSave.claim();
       disk.rename(path, finalPath);
       disk.syncFolder(dirname(finalPath));
       return finalPath;

@@ -10,6 +10,7 @@ import type { BulkHeader } from '../../../replication/handshake.js';
 import type { ServerContext } from '../../context/context.js';
 import type { Aof } from '../../persistence/aof.js';
 import { LoadFailure, type Loading } from '../../persistence/loading.js';
+import type { RdbSave } from '../../persistence/rdb-save.js';
 import { DiskLoad } from './disk-load.js';
 import { DisklessLoad } from './diskless-load.js';
 import type { MissingData } from './missing-data.js';
@@ -34,6 +35,7 @@ export interface SyncOwner extends RdbReceiverOptions {
 export interface FullSyncReceiverParts {
   readonly aof: Aof;
   readonly loading: Loading;
+  readonly rdbSave: RdbSave;
   readonly missingData: Pick<MissingData, 'datasetDropped' | 'replaced'>;
 }
 
@@ -117,7 +119,7 @@ export class FullSyncReceiver {
     // While a script is suspended or the server is stopping, the dataset must not change: fall back to disk.
     return isDiskless && context.dataset.isSettled
       ? new DisklessLoad(context, parts.loading, header, owner)
-      : new DiskLoad(context, parts.loading, header);
+      : new DiskLoad(context, parts, header);
   }
 
   private async finish(sync: Sync, load: RdbReceiver): Promise<void> {

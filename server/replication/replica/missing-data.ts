@@ -12,7 +12,6 @@ import { codeOf } from '../../../protocol/thrown.js';
 import { filePath } from '../../config/file-path.js';
 import type { ServerContext } from '../../context/context.js';
 import { StartRefused } from '../../context/failures.js';
-import { usesScratchFiles } from '../../persistence/scratch-file.js';
 
 const WRITE_FAILED = 'it could not apply a write of the primary';
 
@@ -79,7 +78,7 @@ export class MissingData {
   readMarker(): void {
     const path = this.markerPath;
     try {
-      const stats = path === null ? null : this.context.disk.stat(path);
+      const stats = this.context.disk.stat(path);
       if (stats === null) return;
       this.marker = path;
       this.storedFlaw = stats.size > 0 ? 'other-shard' : 'missing-write';
@@ -150,7 +149,6 @@ export class MissingData {
     const { disk, log } = this.context;
     this.storedFlaw = flaw;
     this.marker ??= this.markerPath;
-    if (this.marker === null) return;
     try {
       withFile(disk, this.marker, 'w', (file) => {
         writeWhole(file, Buffer.from(MARKS[flaw]));
@@ -169,9 +167,8 @@ export class MissingData {
     );
   }
 
-  private get markerPath(): string | null {
+  private get markerPath(): string {
     const { config } = this.context;
-    if (usesScratchFiles(config)) return null;
     return filePath(config.values, `${config.values.dbfilename}.incomplete`);
   }
 }

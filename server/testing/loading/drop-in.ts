@@ -45,12 +45,20 @@ function requireActual(file: string): unknown {
   return require.cache[file]?.exports;
 }
 
-/** What `require` gives for a client: its class, with all exports on it. */
-export function asClass(exports: Exports): object {
+/**
+ * What `require` gives for a client: its class, with all exports on it.
+ *
+ * @param actual - The exports of the client. Whichever of them is one of its own client classes is replaced by ours.
+ */
+export function asClass(exports: Exports, actual: Exports): object {
   const Redis = Object.defineProperty(exports.Redis as object, '__esModule', { value: true });
+  const ours = (value: unknown) => {
+    const name = ['Redis', 'Cluster'].find((one) => actual[one] === value);
+    return name === undefined ? value : exports[name];
+  };
   for (const name of Object.keys(exports)) {
     if (Object.hasOwn(Redis, name)) continue;
-    Object.defineProperty(Redis, name, { enumerable: true, get: () => exports[name] });
+    Object.defineProperty(Redis, name, { enumerable: true, get: () => ours(exports[name]) });
   }
   return Redis;
 }

@@ -1,7 +1,7 @@
 /**
  * `valkey-ts/register`, the preset: as a test runner's setup file, or with `node --import`, it serves the addresses in
- * `valkey-ts.config.json`. Without that file, it serves `localhost:6379` and the addresses in the environment. The
- * library is loaded at the first connection to one of them.
+ * `valkey-ts.config.json`. Without that file, it serves `localhost:6379` and the addresses in the environment and
+ * the `.env` files. The library is loaded at the first connection to one of them.
  */
 
 import type { Socket } from 'node:net';
@@ -9,33 +9,41 @@ import type { UrlLogin } from '../../clients/state/transport.js';
 import { EMULATE_VALUES } from '../../config/parameters/emulate.js';
 import { A_CLOCK_NAME } from '../../in-process/data-options.js';
 import type { ValkeyServer } from '../../index.js';
+import { namedIn, pointVariables } from '../../project/point-variables.js';
 import { addressesOf, findProjectFile } from '../../project/project-file.js';
-import { type Address, addressKey, isHttpUrl } from '../../redirect/address.js';
-import type { Preset, PresetService } from '../../redirect/address-guard.js';
+import { type Address, addressKey, formatAddress, isHttpUrl } from '../../redirect/address.js';
+import type {
+  GuardedProject,
+  Outside,
+  Preset,
+  PresetService,
+} from '../../redirect/address-guard.js';
+import { howToStop, isLocal, mayBeTaken } from '../../redirect/local-servers.js';
 import { workerId } from '../../redirect/routes.js';
 import { keysOfSameServer } from '../../redirect/routing.js';
 import {
   addressesIn,
   DEFAULT_ADDRESS,
   invalidVariable,
+  isUsualVariable,
+  type NamedAddress,
   optionalLogins,
-  pointerFor,
-  separateLogins,
-  usualAddresses,
 } from '../../redirect/variables.js';
 import { watchFileEnd } from './file-end.js';
 import { isLibraryLoaded, library } from './library.js';
-import { IS_MAIN_REALM, requireOnce } from './main-realm.js';
+import { IS_MAIN_REALM } from './main-realm.js';
 import { afterNodeTests } from './node-test-end.js';
 
-type PreloadModule = typeof import('../../redirect/preload.js');
+type GuardModule = typeof import('./guard.js');
 type PresetModule = typeof import('../preset.js');
 
-const { addressGuard } = requireOnce('./preload.cjs') as PreloadModule;
+const { addressGuard } = require('./guard.cjs') as GuardModule;
+const outside = addressGuard.outside as Outside;
+const project = outside.project as GuardedProject;
 const loaded = () => library()['server/testing/preset.ts'] as PresetModule;
 
 class EnvironmentPreset implements Preset {
-  readonly file = findProjectFile(process.cwd(), usualAddresses(process.env));
+  readonly file = findProjectFile(process.cwd(), { ...project.preferred, ...process.env });
   isDormant = isChildOfTest();
   haveTestsEnded = false;
   /** The served addresses and the positions of their servers in the file, by `addressKey`. */
@@ -43,22 +51,39 @@ class EnvironmentPreset implements Preset {
   /** The logins in the variables that name each address, by `addressKey`. */
   private readonly logins = new Map<string, UrlLogin[]>();
   private readonly seen = new Set<string>();
+  /** The environment at the last `update`, and all logins in it and in the `.env` files. */
+  private envText = '';
+  private optionalLogins: readonly UrlLogin[] = [];
 
   /** @throws {Error} When a URL in the environment or a server of the file is invalid. */
   start(): void {
-    const servers = this.file?.servers ?? [];
+    const { file } = this;
+    const servers = file?.servers ?? [];
     const [first] = servers;
     for (const [i, described] of servers.entries()) {
       for (const address of [...addressesOf(described), ...(described.implied ?? [])])
         this.serve(address, i);
     }
     if (first === undefined) this.serve(DEFAULT_ADDRESS, 0);
+    const sources = [project.preferred, process.env];
+    const named = file ? namedIn(sources, file) : addressesIn(project.preferred);
+    // A file decides by itself whether the usual variables stand for its first server.
+    for (const one of named)
+      if (!file || !isUsualVariable(one.name) || isHttpUrl(one.url)) this.serveNamed(one);
     if (this.isDormant) return;
-    if (first === undefined) return this.update(true);
-    const served = (address: Address) => this.serviceAt(address) && address;
-    const listens = this.file?.listen || addressGuard.outside?.routes?.listening;
-    const point = pointerFor(Boolean(listens), first.implied !== undefined);
-    point(process.env, first.addresses[0] as Address, served, first.options.config?.requirepass);
+    this.update(true);
+    if (process.versions.bun && file?.listen !== false && !outside.routes)
+      this.rejectOtherServers();
+    if (file === null || first === undefined) return;
+    for (const [name, value] of Object.entries(project.variables(false)))
+      process.env[name] ??= value;
+    pointVariables(process.env, file, project.preferred, {
+      first: first.addresses[0] as Address,
+      served: (address) => this.serviceAt(address) && address,
+      isOwn: (address) => outside.isOwn(address),
+      listens: Boolean(file.listen || outside.routes?.listening),
+      password: String(first.options.config?.requirepass ?? ''),
+    });
     // Only the engine finds a mistake in these options, and a child process must learn the ports of a cluster.
     for (const [i, { isCluster, options, sentinel }] of servers.entries()) {
       if (isCluster || sentinel || options.config || options.data || options.users)
@@ -66,30 +91,57 @@ class EnvironmentPreset implements Preset {
     }
   }
 
+  /** Bun's children, workers and native sockets are not redirected. */
+  private rejectOtherServers(): void {
+    const isTaken = ({ address }: Omit<PresetService, 'logins'>): boolean =>
+      isLocal(address) && !outside.isOwn(address) && mayBeTaken(address);
+    const address = [...this.servers.values()].find(isTaken)?.address;
+    if (address === undefined) return;
+    throw new Error(
+      `valkey-ts: another process listens at ${formatAddress(address)}, and tests under Bun could change its data.\n${howToStop(address)}\n  Or, if the tests start no process or worker that connects, put this into valkey-ts.config.json:\n    { "listen": false }`,
+    );
+  }
+
   /** The variables are read at each connection, because an application may set them later, for example with dotenv. */
   update(isStartup = false): void {
+    const envText = JSON.stringify(process.env);
+    if (envText === this.envText) return;
+    this.envText = envText;
+    this.optionalLogins = [process.env, project.preferred].flatMap(optionalLogins);
     if (this.file !== null) return;
     for (const named of addressesIn(process.env)) {
-      const { address, logins, url } = named;
+      const { address, logins, name, url } = named;
       const id = JSON.stringify(named);
       if (this.seen.has(id)) continue;
       this.seen.add(id);
-      if (address === undefined) {
+      if (address !== undefined) {
+        const key = addressKey(address);
+        this.serveNamed(named);
+        // Clients may use the same address without another variable's login.
+        if (isUsualVariable(name))
+          this.logins.set(key, [...(this.logins.get(key) ?? []), ...logins]);
+      } else if (isUsualVariable(name)) {
         if (isStartup && url !== undefined) throw invalidVariable(named);
         process.emitWarning(invalidVariable(named));
-      } else if (isHttpUrl(url)) {
-        // The REST API needs a server with the option `addresses`. Without one, requests are refused.
-        addressGuard.protect(address);
-      } else {
-        const key = addressKey(address);
-        this.serve(address, 0);
-        this.logins.set(key, [...(this.logins.get(key) ?? []), ...logins]);
       }
     }
   }
 
-  private serve(address: Address, index: number): void {
-    this.servers.set(addressKey(address), { address, index });
+  /** A test may put the address of a server that it has started into a variable of its own. */
+  private serveNamed({ address, name, url }: NamedAddress): void {
+    if (address === undefined || this.servers.has(addressKey(address))) return;
+    const isOwn = (isHttpUrl(url) || !isUsualVariable(name)) && outside.isOwn(address);
+    const isOfExec = !isHttpUrl(url) && this.file !== null && this.keyOf(address) !== undefined;
+    if (!isOwn && !isOfExec) this.serve(address, 0, isHttpUrl(url));
+  }
+
+  servesRest(): boolean {
+    this.update();
+    return [...this.servers.values()].some(({ isRest }) => isRest);
+  }
+
+  private serve(address: Address, index: number, isRest = false): void {
+    this.servers.set(addressKey(address), { address, index, isRest });
     if (!this.isDormant) addressGuard.protect(address);
   }
 
@@ -97,16 +149,14 @@ class EnvironmentPreset implements Preset {
     const key = this.keyOf(address);
     if (key === undefined) return undefined;
     const isUsual = this.file === null && this.servers.has(addressKey(address));
-    const logins = isUsual
-      ? (this.logins.get(key) ?? separateLogins(process.env))
-      : optionalLogins(process.env);
+    const logins = [...((isUsual && this.logins.get(key)) || []), ...this.optionalLogins];
     return { address, index: 0, ...this.servers.get(key), logins };
   }
 
   /** The preset replaces the servers of `valkey-ts exec`, so all addresses that lead to one of those stand for it. */
   private keyOf(address: Address): string | undefined {
     if (this.servers.has(addressKey(address))) return addressKey(address);
-    const same = keysOfSameServer(addressGuard.outside?.routes?.ports ?? [], address);
+    const same = keysOfSameServer(outside.routes?.ports ?? [], address);
     if (this.file === null && same.length > 0) return addressKey(DEFAULT_ADDRESS);
     return same.find((key) => this.servers.has(key));
   }
@@ -123,7 +173,7 @@ class EnvironmentPreset implements Preset {
 
 /** Whether a test with the preset has started this process or thread, and not as the worker of another test run. */
 function isChildOfTest(): boolean {
-  const parent = addressGuard.outside?.routes?.testWorker;
+  const parent = outside.routes?.testWorker;
   return IS_MAIN_REALM && parent !== undefined && ['', parent].includes(workerId(process.env));
 }
 
@@ -145,7 +195,7 @@ if (!(REGISTERED in globalThis)) {
     throw new RangeError(`VALKEY_TS_CLOCK must be ${A_CLOCK_NAME.what}`);
   }
   const preset = new EnvironmentPreset();
-  const remove = addressGuard.setPreset(preset);
+  const remove = addressGuard.setPreset(preset, IS_MAIN_REALM);
   watchFileEnd(() => remove);
   if (IS_MAIN_REALM) afterNodeTests(afterTests);
   preset.start();

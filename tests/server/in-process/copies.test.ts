@@ -1,5 +1,5 @@
 /** What `restore`, `restart` and `dump` do to a server and its clients, also when they fail. copy-model.system.test.ts mixes them. */
-import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { expiring, json, pathHash, startServer as startAtOnce, stream } from 'valkey-ts';
@@ -240,16 +240,32 @@ t.test('a restart after an unfinished load reads the files again', async (t) => 
   await server.close();
 });
 
-t.test('a server names the data of a cluster that it does not load', async (t) => {
+t.test('a server does not start empty beside the data of another layout', async (t) => {
+  for (const [name, start] of [
+    ['shard-0', startServer],
+    ['node-0', startServer],
+    ['shard-0', startCluster],
+    ['appendonlydir', startCluster],
+  ]) {
+    const dir = temporaryFolder(t);
+    mkdirSync(join(dir, name));
+    await t.rejects(start(t, { config: { dir } }), {
+      code: 'ERR_VALKEY_START',
+      message: new RegExp(`${name} is from`),
+    });
+    t.strictSame(readdirSync(dir), [name]);
+  }
+});
+
+t.test('a server with data of its own only names the other', async (t) => {
   const dir = temporaryFolder(t);
-  for (const name of ['shard-0', 'node-0']) mkdirSync(join(dir, name));
+  await (await startServer(t, { config: { dir }, data: { a: 1 } })).call('SAVE');
+  mkdirSync(join(dir, 'node-0'));
   const warnings = [];
   const onWarning = (text) => warnings.push(text.replace(/^.*[/\\]/, ''));
-  await startServer(t, { config: { dir }, onWarning });
-  t.strictSame(warnings, [
-    'shard-0 belongs to a cluster: without --shards, its data is not loaded.',
-    'node-0 is from a run with --shards, and is not loaded.',
-  ]);
+  const { server } = await startServer(t, { config: { dir }, onWarning });
+  t.strictSame(server.dump(), { a: '1' });
+  t.strictSame(warnings, ['node-0 is from exec --shards or createCluster, and is not loaded.']);
 });
 
 t.test('the nodes of a cluster announce consecutive ports, as with --shards', async (t) => {

@@ -104,7 +104,7 @@ t.test('a rejected restart leaves the server running', async (t) => {
   await t.rejects(locked.client().call('DEBUG', 'RESTART'), /DEBUG command not allowed/);
 });
 
-slowTest('nodes that share a directory recover only their own file', async (t) => {
+slowTest('each node recovers only its own file', async (t) => {
   const { nodes } = await start(
     t,
     { shards: 2, config: { dir: temporaryFolder(t) } },

@@ -18,7 +18,7 @@ async function run(server, ...lines) {
 const withAof = (t) => ({ appendonly: 'yes', dir: temporaryFolder(t), 'rdb-key-save-delay': 1000 });
 
 t.test('the source of each kind of restart', async (t) => {
-  for (const [isMemoryWhole, aof, ownsRdb, ...expected] of [
+  for (const [isMemoryWhole, aof, mayHaveRdb, ...expected] of [
     [true, 'none', false, 'memory', 'nothing'],
     [true, 'none', true, 'memory', 'files'],
     [true, 'stale', true, 'memory', 'files'],
@@ -27,11 +27,11 @@ t.test('the source of each kind of restart', async (t) => {
     [false, 'none', true, 'files', 'files'],
     [false, 'stale', true, 'files', 'files'],
   ]) {
-    const facts = { aof, isMemoryWhole, ownsRdb: () => ownsRdb };
+    const facts = { aof, isMemoryWhole, mayHaveRdb };
     t.strictSame(
       ['all', 'files', 'none'].map((kept) => restartSource(kept, facts)),
       [...expected, 'nothing'],
-      JSON.stringify({ ...facts, ownsRdb }),
+      JSON.stringify(facts),
     );
   }
 });

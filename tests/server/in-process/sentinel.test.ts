@@ -1,4 +1,5 @@
 /** `createSentinel`: a failover can follow at once, and clients follow it. */
+import { once } from 'node:events';
 import { Redis as IORedis } from 'ioredis';
 import t from 'tap';
 import { createSentinel } from 'valkey-ts';
@@ -26,6 +27,12 @@ t.test('In real time, a client reaches the replica when the primary closes at on
   await primary.close();
   t.equal(await redis.incr('visits'), 1);
   t.strictSame(replica.dump(), { visits: '1' });
+});
+
+t.test('The drop-in emits the events of its Sentinels', async (t) => {
+  const sentinel = await startSentinel(t, { primaries: (await startPair(t)).primaries });
+  const redis = kept(t, new Redis({ ...through(sentinel), failoverDetector: true }));
+  await t.resolves(once(redis, 'failoverSubscribed'));
 });
 
 for (const listen of [true, false]) {

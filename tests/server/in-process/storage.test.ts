@@ -68,7 +68,10 @@ t.test('close() completes an AOF that was just turned on, and saves a cluster', 
   await server.close();
   t.strictSame((await open(AOF)).dump(), { a: '1', b: '2' });
   for (const count of [1, 2]) {
-    const cluster = await createCluster({ shards: 2, config: { dir, ...RDB } });
+    const cluster = await createCluster({
+      shards: 2,
+      config: { dir: join(dir, '../cluster'), ...RDB },
+    });
     t.equal(await cluster.call('INCR', 'n'), count);
     await cluster.close();
   }
@@ -178,15 +181,15 @@ t.test('settings without an effect cause a warning, by default one of the proces
   const warned = once(process, 'warning');
   const server = await createServer({
     listen: false,
-    config: { ...RDB, dbfilename: 'never-written.rdb' },
+    config: { logfile: 'never-written.log' },
   });
   await server.close();
   t.matchStrict((await warned)[0], {
     name: 'ValkeyWarning',
-    message: /'save' is set without 'dir'/,
+    message: /'logfile' has no effect/,
   });
   t.strictSame(
-    [readdirSync(dir), statSync('never-written.rdb', { throwIfNoEntry: false })],
+    [readdirSync(dir), statSync('never-written.log', { throwIfNoEntry: false })],
     [[], undefined],
   );
 });

@@ -53,51 +53,33 @@ t.test('a restart does not empty the RDB file', async (t) => {
   t.strictSame(readdirSync(dir), ['dump.rdb']);
 });
 
-t.test('a server without changes leaves the file that another one has saved', async (t) => {
-  const { contents, open, warnings } = directory(t);
-  const idle = await open({ data: { initial: 1 } });
-  await (await open({ data: { other: 1 } })).close();
-  await idle.close();
-  t.strictSame(await contents(), { other: '1' });
-  t.matchStrict(warnings.join(), /leaves that file in place/);
+t.test('a second server that would save is rejected until the first has closed', async (t) => {
+  const { contents, dir, open } = directory(t);
+  const first = await open({ data: { own: 1 } });
+  for (const more of [{}, { save: '', ...AOF }])
+    await t.rejects(open({}, more), { code: 'ERR_VALKEY_LOCKED', message: /dump.rdb: .* uses it/ });
+  t.strictSame(readdirSync(dir), []);
+  await first.close();
+  await (await open({ data: { later: 1 } })).close();
+  t.strictSame(await contents(), { own: '1', later: '1' });
 });
 
-for (const [name, save] of Object.entries({
-  'close()': async () => {},
-  'restart() and close()': (server) => server.restart(),
-  SAVE: (server) => server.call('SAVE'),
-  BGSAVE: async (server) => {
-    await server.call('BGSAVE');
-    await untilReply(() => server.call('INFO', 'persistence'), /rdb_bgsave_in_progress:0/);
+t.test(
+  'a server without save points reads the file of another, but cannot replace it',
+  async (t) => {
+    const { contents, open } = directory(t);
+    await (await open({ data: { own: 1 } })).call('SAVE');
+    const reader = await open({ data: { other: 1 } }, { save: '' });
+    await t.rejects(reader.call('SAVE'), /ERR/);
+    await reader.call('BGSAVE');
+    await untilReply(() => reader.call('INFO', 'persistence'), /rdb_last_bgsave_status:err/);
+    const primary = await createServer({ data: { replicated: 1 } });
+    t.teardown(() => primary.close());
+    const replica = await open({ replicaOf: primary }, { save: '' });
+    await replica.restart({ keepData: false });
+    t.strictSame(await contents(), { own: '1' });
   },
-})) {
-  t.test(`${name} keeps a copy of the file that another server has saved`, async (t) => {
-    const { contents, dir, open, warnings } = directory(t);
-    const server = await open();
-    await (await open({ data: { other: 1 } })).close();
-    await server.call('SET', 'own', 1);
-    await save(server);
-    await server.close();
-    t.strictSame(readdirSync(dir), ['dump.rdb', 'dump.rdb.replaced']);
-    t.strictSame(
-      [await contents(), await contents('dump.rdb.replaced')],
-      [{ own: '1' }, { other: '1' }],
-    );
-    t.matchStrict(warnings.join(), /is kept as .*dump.rdb.replaced/);
-  });
-}
-
-t.test('a server keeps only its last ten copies', async (t) => {
-  const { dir, open } = directory(t);
-  const server = await open();
-  const texts = [...'abcdefghijkl'];
-  for (const text of texts) {
-    writeFileSync(join(dir, 'dump.rdb'), text);
-    await server.call('SAVE');
-  }
-  const copies = readdirSync(dir).filter((name) => name !== 'dump.rdb');
-  t.strictSame(copies.map((name) => readFileSync(join(dir, name), 'utf8')).sort(), texts.slice(2));
-});
+);
 
 t.test('new writes go to an AOF file that is numbered above the unlisted ones', async (t) => {
   for (const stray of ['4.incr.aof', '4.incr.aof.unlisted.2']) {

@@ -9,7 +9,7 @@ import t from 'tap';
 import { startDecoy } from '../../helpers/decoy.js';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
-import { exec, project, withoutTakenAddresses } from '../../helpers/project.js';
+import { exec, project } from '../../helpers/project.js';
 import { findReference } from '../../helpers/reference.js';
 import { until } from '../../helpers/until.js';
 import { ask } from '../../helpers/wire.js';
@@ -202,7 +202,7 @@ t.test(
     await client.set('large', 'x'.repeat(5e6));
     say(await client.incr('n'), (await client.get('large')).length);
     await client.close();`);
-    t.strictSame(withoutTakenAddresses(await run(exec(...clients), env)), outputOf('7 5000000'));
+    t.strictSame(await run(exec('--no-listen', ...clients), env), outputOf('7 5000000'));
     t.strictSame([one.connections(), two.connections()], [0, 0]);
   },
 );
@@ -220,10 +220,7 @@ t.test('descendants and threads are redirected, whatever environment they get', 
     }
     await once(new Worker('./count.cjs', { env: SHARE_ENV, execArgv: [] }), 'exit');
     say(await ask(6379, 'GET', 'n'));`);
-  t.strictSame(
-    withoutTakenAddresses(await run(exec(...family), { REDIS_URL: address })),
-    outputOf('13'),
-  );
+  t.strictSame(await run(exec('--no-listen', ...family), { REDIS_URL: address }), outputOf('13'));
   t.equal(connections(), 0);
 });
 

@@ -229,19 +229,19 @@ t.test('a service without a published port is served at its own port', async (t)
   const cases = [
     [
       { a: plain, b: plain, c: { ...plain, command: '--port 7' } },
-      ['localhost:6379?', '', 'localhost:7?'],
+      ['localhost:6379', '', 'localhost:7'],
     ],
     [{ a: plain, b: redis(6379) }, ['', 'localhost:6379']],
     [{ a: plain, proxy: { image: 'envoy', ports: ['6378-6380:1-3'] } }, ['']],
     [{ a: redis(1), b: replica }, ['localhost:1', '']],
-    [{ a: plain, b: { ...replica, ports: ['2:6379'] } }, ['localhost:6379,localhost:2?']],
+    [{ a: plain, b: { ...replica, ports: ['2:6379'] } }, ['localhost:6379,localhost:2']],
     [{ a: redis(1), b: replica, watch }, ['localhost:1']],
-    [{ b: replica, a: plain, watch }, ['localhost:6379?']],
+    [{ b: replica, a: plain, watch }, ['localhost:6379']],
   ];
   for (const [services, expected] of cases) {
     const { servers } = await translated(t, services);
     t.strictSame(
-      servers.map((one) => local(one) + (one.listenIfFree ? '?' : '')),
+      servers.map((one) => local(one).join()),
       expected,
     );
   }
@@ -251,21 +251,6 @@ t.test('a service without a published port is served at its own port', async (t)
     'db:6379',
     'app:6379',
   ]);
-});
-
-t.test("exec adds no variables that would hide the project's own", async (t) => {
-  const cases = {
-    'REDIS_PORT=1\nREDIS_URL=redis://:word@127.0.0.1:1/0': true,
-    'REDIS_URL=redis://b:6379/2': true,
-    'REDIS_URL=redis://localhost:1/2': undefined,
-    'VALKEY_URL=redis://app:word@localhost:1': undefined,
-    'REDIS_PORT=2': undefined,
-  };
-  for (const [text, expected] of Object.entries(cases))
-    t.equal(
-      (await translated(t, { a: redis(1), b: redis(2) }, { '.env.test': text })).defaults,
-      expected,
-    );
 });
 
 t.test('a small project cannot repeat a long text without limit', async (t) => {

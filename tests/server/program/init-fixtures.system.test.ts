@@ -44,7 +44,7 @@ const layouts = new Set<string>();
 /** Runs each layout of local ports once. */
 async function reachAsWithoutFile(t, { cwd, json }: Fixture) {
   const { defaults, servers } = JSON.parse(json);
-  const layout = JSON.stringify(json.match(/"(localhost:\d+|listenIfFree|shards|sentinel)"/g));
+  const layout = JSON.stringify(json.match(/"(localhost:\d+|shards|sentinel)"/g));
   if (!defaults || !servers || layouts.has(layout) || layouts.size === MAX_LAYOUTS) return;
   layouts.add(layout);
   // The routes reserve port 1.

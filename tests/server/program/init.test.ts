@@ -1,6 +1,6 @@
 import t from 'tap';
-import { resetTextCount } from '../../../server/program/init/files.js';
-import { interpolate } from '../../../server/program/init/variables.js';
+import { interpolate } from '../../../server/project/env-syntax.js';
+import { resetTextCount } from '../../../server/project/small-files.js';
 import { local, redis, translated } from '../../helpers/compose.js';
 
 const INVALID = { isInvalid: true };
@@ -208,7 +208,7 @@ services:
   };
   const { servers } = await translated(t, compose, files);
   t.strictSame(servers, [
-    { addresses: ['localhost:6379', 'c:6379'], emulate: 'redis@7.0', listenIfFree: true },
+    { addresses: ['localhost:6379', 'c:6379'], emulate: 'redis@7.0' },
     { addresses: ['localhost:2', 'a:6379'], emulate: 'redis@6.2', config: { requirepass: '007' } },
     { addresses: ['b:6379'], emulate: 'redis', config: { hz: '7' } },
   ]);

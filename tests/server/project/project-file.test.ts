@@ -4,10 +4,7 @@ import t from 'tap';
 import { findProjectFile } from '../../../server/project/project-file.js';
 import { temporaryFolder } from '../../helpers/program.js';
 
-const USUAL = [
-  { host: 'localhost', port: 6379 },
-  { host: 'cache', port: 1 },
-];
+const ENV = { REDIS_URL: 'redis://cache:1' };
 const folder = temporaryFolder(t);
 const path = join(folder, 'valkey-ts.config.json');
 
@@ -16,11 +13,11 @@ function read(content, directory = folder) {
     path,
     typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content),
   );
-  return findProjectFile(directory, USUAL);
+  return findProjectFile(directory, ENV);
 }
 
 t.test('the file is found from a subdirectory, however an editor has saved it', async (t) => {
-  t.equal(findProjectFile(temporaryFolder(t), USUAL), null);
+  t.equal(findProjectFile(temporaryFolder(t), ENV), null);
   mkdirSync(join(folder, 'a/b'), { recursive: true });
   const file = {
     servers: [{ config: { requirepass: 'é' } }, { addresses: '127.0.0.1', replicas: 1 }],
@@ -32,7 +29,7 @@ t.test('the file is found from a subdirectory, however an editor has saved it', 
       servers: [
         {
           origin: `${path}: servers[0]`,
-          addresses: [USUAL[1]],
+          addresses: [{ host: 'cache', port: 1 }],
           hasUsualAddresses: true,
           options: file.servers[0],
           isCluster: false,
@@ -47,6 +44,12 @@ t.test('the file is found from a subdirectory, however an editor has saved it', 
       allow: ['localhost:7777', 'localhost:*', '/run/redis.sock'],
     });
   }
+});
+
+t.test('allow takes REST URLs and variables, and may list all usual addresses', async (t) => {
+  const { allow, servers } = read({ allow: ['https://db.upstash.io', 'REDIS_URL', 'localhost'] });
+  t.strictSame(allow, ['db.upstash.io:443', 'REDIS_URL', 'localhost:6379']);
+  t.strictSame(servers[0].addresses, [{ host: 'valkey-ts.test', port: 6379 }]);
 });
 
 t.test('a mistake is reported with the file and the key, and without a password', async (t) => {

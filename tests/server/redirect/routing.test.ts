@@ -3,9 +3,9 @@ import t from 'tap';
 import { preloadFlag, runNamedIn, withPreload } from '../../../server/redirect/node-options.js';
 import {
   destinationOf,
+  isAllowed,
   isolationOf,
   keysOfSameServer,
-  verdictOn,
 } from '../../../server/redirect/routing.js';
 
 t.test('a guarded address goes to the nearest server, and not to the network', async (t) => {
@@ -35,32 +35,23 @@ t.test('a guarded address goes to the nearest server, and not to the network', a
   t.equal(destinationOf(facts), 'nowhere');
 });
 
-t.test('the setup decides whether a request may use the network', async (t) => {
-  const strict = (...allow) => ({ routes: { allow, isStrict: true } });
-  const child = { routes: { allow: [], isStrict: false } };
-  const preset = { preset: { file: null } };
-  const inVariables = ['cache:7'];
-  const cases = {
-    'no setup': [{}, 'allow'],
-    exec: [strict(), 'reject'],
-    'an allowed address': [strict('cache:7'), 'allow'],
-    'an allowed host': [strict('cache:*'), 'allow'],
-    'an allowed alias': [strict('10.0.0.1:7'), 'allow'],
-    'another port or host': [strict('cache:8', 'other:*'), 'reject'],
-    'an own listener': [{ ...strict(), listening: ['cache:7'] }, 'allow'],
-    'the preset': [preset, 'warn'],
-    'the preset, after a release': [{ ...preset, inVariables }, 'warn'],
-    'the preset under exec': [{ ...preset, ...strict() }, 'reject'],
-    'the preset with a file': [{ preset: { file: { allow: [] } } }, 'reject'],
-    'allowed by that file': [{ preset: { file: { allow: ['cache:7'] } } }, 'allow'],
-    'a child of the preset': [child, 'warn'],
-    'a child with its own REDIS_URL': [{ ...child, inVariables }, 'reject'],
-  };
-  for (const [name, [given, verdict]] of Object.entries(cases)) {
-    const rules = { routes: null, preset: null, listening: [], inVariables: [], ...given };
-    t.equal(verdictOn({ host: 'Cache', port: 7 }, ['10.0.0.1'], rules), verdict, name);
-  }
-});
+t.test(
+  'a request may use the network only to an allowed address, or to the run itself',
+  async (t) => {
+    const cases = {
+      'no setting': [{}, false],
+      'an allowed address': [{ allow: ['cache:7'] }, true],
+      'an allowed host': [{ allow: ['cache:*'] }, true],
+      'an allowed alias': [{ allow: ['10.0.0.1:7'] }, true],
+      'another port or host': [{ allow: ['cache:8', 'other:*'] }, false],
+      'an own listener': [{ own: ['cache:7'] }, true],
+    };
+    for (const [name, [given, expected]] of Object.entries(cases)) {
+      const rules = { allow: [], own: [], ...given };
+      t.equal(isAllowed({ host: 'Cache', port: 7 }, ['10.0.0.1'], rules), expected, name);
+    }
+  },
+);
 
 t.test('the port of a server stands for the addresses of that server only', async (t) => {
   const ports = [1, 2].flatMap((to) => [

@@ -1,7 +1,7 @@
 /** `valkey-ts/register` with other processes, `valkey-ts.config.json` and `valkey-ts exec`. */
 import t from 'tap';
 import { startDecoy } from '../../helpers/decoy.js';
-import { exec, project, withoutTakenAddresses } from '../../helpers/project.js';
+import { exec, project } from '../../helpers/project.js';
 
 const HEAD = `import { execSync, fork, spawn, spawnSync } from 'node:child_process'; import { once } from 'node:events';
   import net from 'node:net'; import { SHARE_ENV, Worker } from 'node:worker_threads';
@@ -114,12 +114,12 @@ t.test('a child has a server of its own if it runs tests, or asks for one', asyn
   );
 });
 
-t.test('a request to another address causes one warning, and is refused with a file', async (t) => {
+t.test('a request to another address is rejected, unless the file allows it', async (t) => {
   const { address, port } = await startDecoy(t);
   const twice = `for (const _ of [1, 2]) say(await ask({ host: '127.0.0.1', port: ${port} }, 'PING'));`;
   t.matchStrict(await runMain(t, twice), {
-    stdout: '+decoy\n+decoy\n',
-    stderr: new RegExp(`^valkey-ts: a client is using the real server at ${address}.*\n$`),
+    stdout: 'ECONNREFUSED\nECONNREFUSED\n',
+    stderr: new RegExp(`^valkey-ts: refused a request to ${address}.*\n$`),
   });
   const withFile = (file) => runMain(t, twice, { files: { 'valkey-ts.config.json': file } });
   t.matchStrict(await withFile({}), {
@@ -179,22 +179,17 @@ t.test('the file describes the servers, for useServer and children too', async (
 
 t.test('under exec, the preset replaces its servers at all of their addresses', async (t) => {
   const { address, connections, port } = await startDecoy(t);
-  const command = exec('--', ...PRESET);
+  const command = exec('--no-listen', '--', ...PRESET);
   const counts = `for (const port of [${port}, +env.REDIS_PORT]) await ask(port, 'INCR', 'n');
     await once(fork('count.cjs'), 'exit');
     say((await import('valkey-ts/register')).getServer().dump().n);`;
   const child = { 'count.cjs': `require('./ask.cjs').ask(${port}, 'INCR', 'n');` };
   t.strictSame(
-    await runMain(t, counts, { command, env: { REDIS_URL: address }, files: child }).then(
-      withoutTakenAddresses,
-    ),
+    await runMain(t, counts, { command, env: { REDIS_URL: address }, files: child }),
     outputOf('3'),
   );
   const files = { ...child, 'valkey-ts.config.json': { servers: [{ addresses: address }] } };
-  t.strictSame(
-    await runMain(t, counts, { command, files }).then(withoutTakenAddresses),
-    outputOf('3'),
-  );
+  t.strictSame(await runMain(t, counts, { command, files }), outputOf('3'));
   t.equal(connections(), 0);
 });
 

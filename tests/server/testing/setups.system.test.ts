@@ -1,4 +1,4 @@
-/** The table of setups in docs/testing.md: each follows the project's version and rules, or warns. */
+/** Each setup of docs/testing.md follows the project's version and rules. */
 import t from 'tap';
 import { freePort } from '../../helpers/ports.js';
 import { exec, project, VALKEY_TS } from '../../helpers/project.js';
@@ -9,15 +9,13 @@ const PRODUCTION = { emulate: 'redis@6.2', config: { 'disabled-commands': 'strle
 const FILES = { 'valkey-ts.config.json': { servers: [PRODUCTION] } };
 const NODE = ['node', 'setups.mjs'];
 const PRESET = ['node', '--import', 'valkey-ts/register', 'setups.mjs'];
-const FOLLOWS = { version: true, rule: true, warnings: 0, code: 1 };
-const WARNS = { version: false, rule: false, warnings: 1, code: 0 };
+const FOLLOWS = { version: true, rule: true, code: 1 };
 
-function outcomeOf({ code, stderr, stdout }) {
-  const warnings = stderr.match(/ignores emulate, disabled-commands from/g)?.length ?? 0;
-  return { ...JSON.parse(/result (.*)/.exec(stdout)[1]), warnings, code };
+function outcomeOf({ code, stdout }) {
+  return { ...JSON.parse(/result (.*)/.exec(stdout)[1]), code };
 }
 
-t.test('a setup follows the file and counts for --strict, or warns', async (t) => {
+t.test('a setup follows the file and counts for --strict', async (t) => {
   const { run } = project(t, FILES);
   const setups = [
     [[...NODE, 'ioredis'], FOLLOWS],
@@ -25,22 +23,26 @@ t.test('a setup follows the file and counts for --strict, or warns', async (t) =
     [[...PRESET, 'ioredis'], FOLLOWS],
     [[...PRESET, 'valkey-ts/ioredis'], FOLLOWS],
     [[...PRESET, 'useServer'], FOLLOWS],
-    [[...PRESET, 'useCluster'], WARNS],
-    [[...NODE, 'useCluster', JSON.stringify(PRODUCTION)], FOLLOWS],
+    [[...PRESET, 'useCluster'], FOLLOWS],
+    [[...NODE, 'useCluster'], FOLLOWS],
     [
       [...NODE, 'useServer', '{"emulate":"valkey","config":{"disabled-commands":""}}'],
-      { ...WARNS, warnings: 0 },
+      { version: false, rule: false, code: 0 },
     ],
-    [['sh', '-c', 'node setups.mjs useServer; node setups.mjs useServer'], WARNS],
+    [[...NODE, 'useServer'], FOLLOWS],
   ];
   for (const [command, expected] of setups)
     t.strictSame(outcomeOf(await run(exec('--strict', ...command))), expected, command.join(' '));
-  t.strictSame(outcomeOf(await run([...NODE, 'valkey-ts/ioredis'])), WARNS, 'the drop-in alone');
+  t.strictSame(
+    outcomeOf(await run([...NODE, 'valkey-ts/ioredis'])),
+    { ...FOLLOWS, code: 0 },
+    'the drop-in alone',
+  );
 });
 
-t.test('the preset warns that it ignores the command line of exec', async (t) => {
+t.test('the preset follows the version and rules on the command line of exec', async (t) => {
   const command = exec('--emulate=redis@6.2', '--disabled-commands=strlen', ...PRESET, 'ioredis');
-  t.strictSame(outcomeOf(await project(t).run(command)), WARNS);
+  t.strictSame(outcomeOf(await project(t).run(command)), { ...FOLLOWS, code: 0 });
 });
 
 t.test('--strict counts a standalone server that the command starts', async (t) => {

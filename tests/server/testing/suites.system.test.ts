@@ -2,7 +2,6 @@
 import { execFile } from 'node:child_process';
 import t from 'tap';
 import { startDecoy } from '../../helpers/decoy.js';
-import { startCluster } from '../../helpers/library.js';
 import { ROOT, USER_ENV } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 
@@ -30,19 +29,25 @@ const passes = (count: number) => new RegExp(`^# pass ${count}\\n# fail 0$`, 'm'
 t.test('a connection that was opened before useServer is closed', async (t) => {
   const { address, port } = await startDecoy(t);
   const output = await run(`
-    const [open, other] = [net.connect(${port}), net.connect(${(await startDecoy(t)).port})];
-    await Promise.all([once(open, 'connect'), once(other, 'connect')]);
-    const connecting = net.connect(${port}).on('data', () => assert.fail('it has sent its request'));
-    connecting.write('FLUSHALL\\r\\n');
+    const open = net.connect(${port});
+    await once(open, 'connect');
+    const connecting = net.connect(${port});
     const closed = once(connecting, 'close');
     useServer({ addresses: '${address}' });
     test('test', async () => {
       assert.equal(open.destroyed, true);
       await closed;
-      assert.equal(await reply(other), '+decoy\\r\\n');
     });`);
   t.matchStrict(output, passes(1));
   t.match(output, `valkey-ts: closed a connection to the real localhost:${port}`);
+});
+
+t.test('a connection that was opened before the import sends no more requests', async (t) => {
+  const { bytes, port } = await startDecoy(t);
+  const early = `data:text/javascript,import net from 'node:net'; await new Promise((done) => { globalThis.early = net.connect(${port}, done); })`;
+  const file = `test('test', async () => assert.equal((await once(early.end('FLUSHALL\\r\\n'), 'error'))[0].code, 'ECONNREFUSED'));`;
+  t.matchStrict(await run(file, {}, '--import', early), passes(1));
+  t.equal(bytes(), 0);
 });
 
 t.test('concurrent suites may not share an address, but may have their own', async (t) => {
@@ -145,7 +150,7 @@ t.test('no Cluster reaches the real one, before or after its suite', async (t) =
 });
 
 t.test(
-  "the drop-in's Cluster waits for useCluster, or else leaves the real cluster then",
+  "the drop-in's Cluster waits for useCluster, and never reaches a real cluster",
   async (t) => {
     const { connections, port } = await startDecoy(t);
     const file = (awaited) => `
@@ -160,12 +165,22 @@ t.test(
       passes(1),
     );
     t.equal(connections(), 0);
-    const real = await startCluster(t, { clock: 'system' });
-    const connected = file("once(redis, 'ready')").replace(port, real.nodes[0].port);
-    t.matchStrict(await run(connected), passes(1));
-    t.strictSame(real.dump(), {});
+    const late = await run(file("new Promise((resolve) => redis.once('error', resolve))"));
+    t.matchStrict(late, passes(1));
+    t.match(late, "the drop-in's Cluster has no test cluster");
+    t.equal(connections(), 0);
   },
 );
+
+t.test("ioredis' Cluster finds a claimed name, although it was loaded before", async (t) => {
+  const file = `import { Cluster } from 'ioredis';
+    useCluster({ addresses: 'cache.invalid:7000' });
+    test('test', async () => {
+      const redis = new Cluster([{ host: 'cache.invalid', port: 7000 }], { clusterRetryStrategy: (n) => (n < 20 ? 50 : null) });
+      assert.equal(await redis.on('error', () => {}).incr('n').finally(() => redis.disconnect()), 1);
+    });`;
+  t.matchStrict(await run(file, {}, '--require', 'ioredis'), passes(1));
+});
 
 t.test("a snapshot outlives its server's restart and replacement", async (t) => {
   const output = await run(`

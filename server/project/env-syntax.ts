@@ -1,6 +1,6 @@
 /** Compose's variables: `.env` files, and references such as `${NAME:-default}`. */
 import { relative } from 'node:path';
-import { countText, MAX_BYTES, readSmallFile } from './files.js';
+import { countText, MAX_BYTES, readSmallFile } from './small-files.js';
 
 /** A value from outside the Compose file. */
 export interface OutsideValue {
