@@ -231,7 +231,8 @@ t.test('the project file that init of 0.7.0 wrote, with its port free and taken'
   const other = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
   t.teardown(() => void other.close());
   await once(other, 'listening');
-  t.matchStrict(await run(command), expected);
+  t.matchStrict(await run(command), { code: 1, stderr: /another process listens/ });
+  t.matchStrict(await run(command.toSpliced(VALKEY_TS.length + 1, 0, '--no-listen')), expected);
 });
 
 t.test('the indexes of 0.8.0, with a filter, document scores and each vector type', async (t) => {

@@ -28,7 +28,7 @@ t.test('by default it listens at port 6379, on loopback only', needsOwnNetwork()
     {
       code: 1,
       stdout: /^$/,
-      stderr: /^valkey-ts: cannot listen at localhost:6379: another process/,
+      stderr: /^valkey-ts: another process listens at localhost:6379/,
     },
   );
 });
@@ -79,15 +79,13 @@ t.test('the command does not start if an address is taken', async (t) => {
     t.matchStrict(await run(exec('echo', 'ran')), {
       code: 1,
       stdout: /^$/,
-      stderr: new RegExp(`cannot listen at ${address}: `),
+      stderr: new RegExp(`(cannot listen|another process listens) at ${address}[:.] `),
     });
   }
   t.matchStrict(await run(exec('--no-listen', 'node', 'requests.cjs', `${decoy.port} PING`)), {
     code: 0,
     stdout: /PONG/,
-    stderr: new RegExp(
-      `^valkey-ts: another process listens at localhost:${decoy.port}\\..*Only --listen rules this out.*\\n$`,
-    ),
+    stderr: /^$/,
   });
   t.strictSame(
     [decoy.connections(), existsSync(path), readFileSync(join(cwd, 'notes'), 'utf8')],

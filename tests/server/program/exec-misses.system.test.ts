@@ -20,12 +20,18 @@ t.test('a process is redirected and guarded if it keeps NODE_OPTIONS or PATH', a
     'NODE_OPTIONS=--no-warnings node',
   ];
   for (const start of starts) {
-    const { stdout } = await run(exec('sh', '-c', `${start} ${task}`), env);
+    const { stdout } = await run(exec('--no-listen', 'sh', '-c', `${start} ${task}`), env);
     t.strictSame(JSON.parse(stdout), [':1', ':2', 'ECONNREFUSED'], start);
   }
   const asYarn = `child_process.execSync(process.argv[1], { stdio: 'inherit', env: { PATH: path.dirname(process.execPath) } })`;
   const { stdout } = await run(
-    exec('node', '-e', asYarn, `NODE_OPTIONS= node requests.cjs "${served.port} PING"`),
+    exec(
+      '--no-listen',
+      'node',
+      '-e',
+      asYarn,
+      `NODE_OPTIONS= node requests.cjs "${served.port} PING"`,
+    ),
     env,
   );
   t.strictSame(JSON.parse(stdout), ['+PONG'], 'a package manager puts its own node on PATH');

@@ -60,7 +60,7 @@ for (const [name, ...args] of [['node'], ['bun'], ['deno', 'run', '-A']]) {
       const program = name === 'node' ? VALKEY_TS : [path, ...args, VALKEY_TS[1]];
       const script = `redis-cli -p ${routed.port} ping
       redis-server --port ${decoy.port} >log; redis-cli -p ${decoy.port} flushall || echo set a 1 | redis-cli -p ${decoy.port} --pipe >log`;
-      const result = await sh([...program, 'exec', '--programs'], script);
+      const result = await sh([...program, 'exec', '--programs', '--no-listen'], script);
       t.matchStrict(result, { code: 1, stderr: /refused a request to/, words: /^PONG$/ });
       t.strictSame([decoy.bytes(), routed.bytes()], [0, 0]);
     },

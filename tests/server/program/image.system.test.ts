@@ -168,7 +168,9 @@ t.test('--ping looks at all servers of its container, and no others', { skip }, 
   const [port, bus] = [await freePorts(2), await freePorts(2)];
   const cluster = run(['--shards', '2', '--port', `${port}`, '--cluster-port', `${bus}`]);
   await cluster.says('Ready: a cluster');
-  const slowly = await slowLoad(t, volume);
+  const single = join(volume, 'single');
+  mkdirSync(single);
+  const slowly = [...(await slowLoad(t, single)), '--dir', single];
   const loading = run(['--port', `${await freePort()}`, '--requirepass', 'pw', ...slowly]);
   await loading.says('Loading RDB');
   t.notOk(await loading.isReady(`VALKEY_PORT=${port}`));

@@ -76,7 +76,7 @@ t.test('init writes nothing after an error, and never overwrites', async (t) => 
   t.equal(readFileSync(join(cwd, FILE), 'utf8'), 'mine');
 });
 
-t.test('an unpublished port is served if it is free, and is not needed', async (t) => {
+t.test('an unpublished port is served, and --no-listen does without it', async (t) => {
   const [free, decoy] = [await freePort(), await startDecoy(t)];
   const withoutPreload = (...requests) => [
     'env',
@@ -95,7 +95,7 @@ t.test('an unpublished port is served if it is free, and is not needed', async (
   const direct = await run(exec('--', ...withoutPreload(`${free} INCR n`, 'REDIS_PORT INCR n')));
   t.strictSame(direct, { code: 0, stdout: '[":1",":2"]\n', stderr: '' });
   const together = await Promise.all(
-    [1, 2, 3].map(() => run(exec('--', ...withoutPreload('REDIS_PORT INCR n')))),
+    [1, 2, 3].map(() => run(exec('--no-listen', '--', ...withoutPreload('REDIS_PORT INCR n')))),
   );
   t.strictSame(
     together.map(({ stdout }) => stdout),
@@ -105,11 +105,9 @@ t.test('an unpublished port is served if it is free, and is not needed', async (
   const preset = await run(['node', '--import=valkey-ts/register', 'requests.cjs', ...requests]);
   t.equal(preset.stdout, '[":1",":2"]\n');
   await initAt(decoy.port);
-  t.matchStrict(await run(exec('node', 'requests.cjs', ...requests, `${decoy.port} INCR n`)), {
-    stdout: /^\[":1",":2",":3"\]/,
-    stderr: /another process listens/,
-  });
-  t.matchStrict(await run(exec('--listen', 'true')), { code: 1, stderr: /cannot listen at/ });
+  const client = ['node', 'requests.cjs', ...requests, `${decoy.port} INCR n`];
+  t.equal((await run(exec('--no-listen', ...client))).stdout, '[":1",":2",":3"]\n');
+  t.matchStrict(await run(exec(...client)), { code: 1, stderr: /another process listens/ });
   t.equal(decoy.connections(), 0);
 });
 

@@ -28,8 +28,11 @@ t.test(
     t.strictSame(readdirSync(join(cwd, 'data')), ['dump.rdb']);
     cpSync(`${RELEASED}/single`, join(cwd, 'api/data'), { recursive: true });
     t.matchStrict(await count('api'), { stdout: ':8\n', stderr: /api.data has data/ });
-    t.matchStrict(await count('.', '--shards', '1'), { stderr: /from a run without --shards/ });
-    t.matchStrict(await count('.'), { stdout: ':2\n', stderr: /from a run with --shards/ });
+    t.matchStrict(await count('.', '--shards', '1'), {
+      code: 1,
+      stderr: /from a single server, and is not loaded/,
+    });
+    t.strictSame(await count('.'), { code: 0, stdout: ':2\n', stderr: '' });
   },
 );
 
