@@ -57,8 +57,18 @@ export interface Clock {
   readonly skippedMs?: number;
   /** The same, including what CLOCK RESET has undone. @internal */
   readonly everSkippedMs?: number;
+  /** A manual clock stops at each of their dates. @internal */
+  readonly deadlines?: Set<Deadlines>;
   /** Runs `task` just before a test advances the time. Clocks that follow real time never run it. */
   beforeMove?(task: () => void): Timer;
+}
+
+/** Work that is due at dates which can change at any time, such as the expiry of keys. @internal */
+export interface Deadlines {
+  /** The next date, in ms since 1970; Infinity without one. */
+  nextMs(): number;
+  /** Does the work of that date. @returns Whether a client may react to it. */
+  runDue(): boolean;
 }
 
 /** A delay that only lets the event loop look for input. */
@@ -237,6 +247,8 @@ interface PendingTimer {
 export class ManualClock implements Clock {
   readonly isMovedByHand = true;
   isShared = false;
+  /** @internal */
+  readonly deadlines = new Set<Deadlines>();
   private readonly timers = new Set<PendingTimer>();
   private timersSet = 0;
   minPeriodMs = 0;
@@ -357,7 +369,20 @@ export class ManualClock implements Clock {
     // A client that never pauses sets new timers without end, for its replicas: it is not waited for twice at one time.
     let busyAtMs = -1;
     try {
-      for (let timer = this.nextDue(untilMs); timer; timer = this.nextDue(untilMs)) {
+      for (;;) {
+        const timer = this.nextDue(untilMs);
+        const deadline = this.nextDeadline(timer?.dueAtMs ?? untilMs);
+        if (deadline !== undefined) {
+          this.passedMs = Math.max(this.passedMs, deadline.nextMs() - this.offsetMs);
+          if (
+            deadline.runDue() &&
+            busyAtMs !== this.passedMs &&
+            !(await this.quiet.reached(maxIterations))
+          )
+            busyAtMs = this.passedMs;
+          continue;
+        }
+        if (timer === undefined) break;
         this.timers.delete(timer);
         this.passedMs = Math.max(this.passedMs, timer.dueAtMs);
         timer.task();
@@ -375,6 +400,15 @@ export class ManualClock implements Clock {
       this.minPeriodMs = 0;
     }
     await this.quiet.reached(maxIterations);
+  }
+
+  private nextDeadline(untilMs: number): Deadlines | undefined {
+    let [next, nextMs]: [Deadlines | undefined, number] = [undefined, Infinity];
+    for (const one of this.deadlines) {
+      const atMs = one.nextMs();
+      if (atMs < nextMs) [next, nextMs] = [one, atMs];
+    }
+    return nextMs - this.offsetMs <= untilMs ? next : undefined;
   }
 
   private nextDue(untilMs: number): PendingTimer | undefined {

@@ -344,6 +344,7 @@ export class Server {
     this.context.cron.stop();
     this.maxmemory.stop();
     this.defragmentation.stop();
+    this.keyspaceHooks.stop();
     this.context.keyspace.stop();
     await this.listener.close();
   }

@@ -47,13 +47,14 @@ export class ActiveFieldExpiry {
     if (!this.isScheduled) this.slice(SLICE_MS);
   }
 
-  /** Deletes all expired fields of a database. @internal */
-  expireAll(database: Database): void {
-    this.cursors[database.id] = 0;
-    const nowMs = expiredBefore(this.keyspace.clock);
-    do {
-      for (const { ref } of this.scan(database, nowMs)) while (this.expireIn(database, ref, nowMs));
-    } while (this.cursors[database.id] !== 0);
+  /** When the next field of a hash with volatile fields expires. @internal */
+  earliestMs(ref: Ref): number {
+    return this.tableOf(ref).expiries.earliestMs;
+  }
+
+  /** Deletes the fields of such a hash whose time is before `limitMs`. @internal */
+  expireBefore(database: Database, ref: Ref, limitMs: number): void {
+    if (this.earliestMs(ref) < limitMs) while (this.expireIn(database, ref, limitMs));
   }
 
   private slice(durationMs: number): void {

@@ -79,20 +79,6 @@ export class ActiveExpiry {
     this.slice(this.leastSliceMs);
   }
 
-  /** Deletes all expired keys of a database, in the order in which they have expired. @internal */
-  expireAll(database: Database): void {
-    const { entries } = this.keyspace;
-    const refs = new Float64Array(database.expires.size);
-    let count = 0;
-    database.expires.scan(0, Number.POSITIVE_INFINITY, (ref) => {
-      if (database.hasExpired(ref) && !this.keyspace.isHidden(ref)) refs[count++] = ref;
-    });
-    for (const ref of refs
-      .subarray(0, count)
-      .sort((a, b) => entries.expireAtMs(a) - entries.expireAtMs(b)))
-      database.expire(database.hashOf(ref), ref);
-  }
-
   /** The fraction of the time that expiry may use. */
   get timeShare(): number {
     return (25 + 2 * (this.effort() - 1)) / 100;

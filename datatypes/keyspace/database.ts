@@ -295,6 +295,7 @@ export class Database {
 
   /** Exchanges all keys with another database. */
   swapWith(other: Database): void {
+    this.keyspace.expiryWatcher?.drop();
     [this.keys, other.keys] = [other.keys, this.keys];
     [this.keysOfType, other.keysOfType] = [other.keysOfType, this.keysOfType];
     [this.listedKeys, other.listedKeys] = [other.listedKeys, this.listedKeys];
@@ -469,6 +470,7 @@ export class Database {
     const hadExpiry = previous !== NONE && this.entries.hasExpiry(previous);
     const hasExpiry = this.entries.hasExpiry(next);
     this.insertInTables(hash, next, previous === NONE, hasExpiry && !hadExpiry);
+    this.keyspace.expiryWatcher?.changed(this, next);
     if (previous === NONE) {
       this.countType(next, 1);
       this.keyspace.observer.created(this, next);
@@ -511,12 +513,14 @@ export class Database {
     }
   }
 
-  /** Must be called when a hash gets its first field with an expire time, or loses the last one. */
+  /** Must be called when the expire times of a hash's fields have changed. */
   setHasVolatileFields(ref: Ref, isVolatile: boolean): void {
-    if (this.entries.hasVolatileFields(ref) === isVolatile) return;
-    this.entries.setHasVolatileFields(ref, isVolatile);
-    if (isVolatile) this.keysWithVolatileFields.insert(this.hashOf(ref), ref);
-    else this.keysWithVolatileFields.remove(this.hashOf(ref), ref);
+    if (this.entries.hasVolatileFields(ref) !== isVolatile) {
+      this.entries.setHasVolatileFields(ref, isVolatile);
+      if (isVolatile) this.keysWithVolatileFields.insert(this.hashOf(ref), ref);
+      else this.keysWithVolatileFields.remove(this.hashOf(ref), ref);
+    }
+    if (isVolatile) this.keyspace.expiryWatcher?.changed(this, ref);
   }
 
   /** As `putEntry`, but reported to the observer as if `previous` were deleted and `next` then added. */
@@ -568,6 +572,7 @@ export class Database {
     this.beforeChange(ref);
     if (expireAtMs !== NEVER && entries.hasExpiry(ref)) {
       entries.setExpireAtMs(ref, expireAtMs);
+      this.keyspace.expiryWatcher?.changed(this, ref);
       return ref;
     }
     if (expireAtMs === NEVER && !entries.hasExpiry(ref)) return ref;

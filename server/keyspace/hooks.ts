@@ -6,6 +6,7 @@ import type { KeyspaceObserver } from '../../datatypes/keyspace/observer.js';
 import { RemovalReason } from '../../datatypes/keyspace/removal-reason.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import type { ServerContext } from '../context/context.js';
+import { OrderedExpiry } from './ordered-expiry.js';
 
 /** With fewer, most of the short slices of expiry would have no request between them. */
 const BUSY_READS_PER_SECOND = 1000;
@@ -17,6 +18,7 @@ export interface KeyspaceHooksParts {
     keyRemoved(database: Database, ref: Ref): void;
     streamChanged(database: Database, bytes: Uint8Array, start: number, end: number): void;
   };
+  readonly clients: { readonly size: number };
   readonly rdbSave: { flushedAll(): void };
   readonly modules: { reportKeyChanges(): void };
 }
@@ -25,6 +27,7 @@ export class KeyspaceHooks implements KeyspaceObserver {
   private readonly context: ServerContext;
   private readonly parts: KeyspaceHooksParts;
   private readonly fieldExpiry: ActiveFieldExpiry;
+  private readonly ordered: OrderedExpiry;
   private hasLostIdempotence = false;
   /** `Stats.readsProcessed` when the last cycle of expiry began. */
   private readsBefore = 0;
@@ -39,12 +42,16 @@ export class KeyspaceHooks implements KeyspaceObserver {
       this.applyPolicy(),
     );
     this.fieldExpiry = new ActiveFieldExpiry(keyspace);
+    this.ordered = new OrderedExpiry(context, this.fieldExpiry, () => parts.clients.size > 0);
+    context.clock.deadlines?.add(this.ordered);
     cron.every('expiry', () => this.expireSome());
   }
 
   /** A cycle of active expiry, for keys and for hash fields. */
   expireSome(): void {
-    const { cron, keyspace, stats } = this.context;
+    const { clock, cron, keyspace, stats } = this.context;
+    // Fake timers jump without a stop at each time.
+    if (clock.isMovedByHand && clock.deadlines === undefined) this.expireAll();
     const reads = stats.readsProcessed - this.readsBefore;
     this.readsBefore = stats.readsProcessed;
     keyspace.activeExpiry.startCycle(cron.hz, reads * cron.hz >= BUSY_READS_PER_SECOND);
@@ -53,11 +60,12 @@ export class KeyspaceHooks implements KeyspaceObserver {
 
   /** Deletes all expired hash fields and keys now, unless active expiry is off. @internal */
   expireAll(): void {
-    const { activeExpiry, databases } = this.context.keyspace;
-    for (const database of activeExpiry.mayRun ? databases : []) {
-      activeExpiry.expireAll(database);
-      this.fieldExpiry.expireAll(database);
-    }
+    this.ordered.expireAll();
+  }
+
+  /** Called when the server closes. @internal */
+  stop(): void {
+    this.context.clock.deadlines?.delete(this.ordered);
   }
 
   created(database: Database, ref: Ref): void {

@@ -5,4 +5,4 @@ import { starterFor } from './start.js';
 export { closeWithoutLeaks } from './leaks.js';
 export { refusalOf, type StartedServer } from './start.js';
 
-export const startServer = starterFor(createServer);
+export const startServer = starterFor(createServer, { expiresLazily: true });

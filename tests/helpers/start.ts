@@ -23,9 +23,11 @@ export interface StartedServer {
 /**
  * Makes a `startServer`. When the test ends, its server is closed and checked for memory leaks, and what it has
  * propagated is replayed: see `recordPropagation`. It listens on a port only with `listen: true`. The clock is its
- * primary's or a manual one, unless the options name another.
+ * primary's or a manual one, unless the options name another. With `dir`, it has no save points by default.
+ *
+ * With `expiresLazily`, a manual clock does not stop at expiries, so that commands can find expired keys, as in real time.
  */
-export function starterFor(create: typeof createServer) {
+export function starterFor(create: typeof createServer, { expiresLazily = false } = {}) {
   return async (
     t: Test,
     { replays = true, ...options }: StartOptions = {},
@@ -35,8 +37,10 @@ export function starterFor(create: typeof createServer) {
       listen: false,
       seed: 1,
       ...options,
+      ...(options.config?.dir && { config: { save: '', ...options.config } }),
       clock,
     })) as StartedServer['server'];
+    if (expiresLazily) server.clock.deadlines?.clear();
     const replay = replays ? recordPropagation(server.engine) : () => null;
     t.teardown(async () => {
       const difference = await replay();
