@@ -82,6 +82,7 @@ export class ServerCluster {
     this.context = context;
     this.time = new LogicTime(context, TICK_MS);
     context.peerClock.maxJumpMs = () => context.config.values.clusterNodeTimeout;
+    context.peerClock.timeoutMs = context.peerClock.maxJumpMs;
     this.effects = effects;
     this.bus = new Bus(context, {
       accepted: () => this.now.accepted(),

@@ -11,12 +11,21 @@ const SLACK_MS = 50;
 /** However high `hz` is, a busy process has gaps of this length. */
 const MIN_PERIOD_MS = 100;
 
+/** A longer gap is a pause even if it recurs, as at a breakpoint in a loop. */
+const MAX_ROUND_GAP_MS = 5000;
+/** Well below the gap that tilts a Sentinel. */
+const MAX_ROUND_MS = 1000;
+/** A heartbeat and its reply need this many rounds of the event loop, with one to spare. */
+const ROUNDS_IN_TIMEOUT = 4;
+
 /** @internal */
 export class PeerClock {
   /** Whether a peer may have kept running while this process stood still. */
   hasOutsidePeers: () => boolean = () => true;
   /** Fake timers move the time without running the cron. A jump that is longer than this is a pause too. */
   maxJumpMs: () => number = () => Infinity;
+  /** The shortest time without a reply after which a peer counts as failed. */
+  timeoutMs: () => number = () => Infinity;
   /** How far this clock is behind the server's. */
   omittedMs = 0;
 
@@ -24,6 +33,9 @@ export class PeerClock {
   private readonly periodMs: () => number;
   /** The server's `elapsedMs` at the last reading. */
   private seenMs: number;
+  /** The last pause, and when it ended. */
+  private lastPauseMs = 0;
+  private pauseEndedAtMs = -Infinity;
 
   /** @param periodMs - Returns the period of the cron. */
   constructor(clock: Clock, periodMs: () => number) {
@@ -41,10 +53,24 @@ export class PeerClock {
     const elapsedMs = this.clock.elapsedMs();
     const gapMs = elapsedMs - this.seenMs;
     this.seenMs = elapsedMs;
-    // A part of each pause counts, so that failures are detected in a process that pauses all the time.
     if (gapMs > MIN_PERIOD_MS && gapMs > this.maxGapMs && !this.hasOutsidePeers())
-      this.omittedMs += gapMs - this.maxGapMs / 2;
+      this.omittedMs += gapMs - this.countedPart(gapMs, elapsedMs);
     return this.lastMs;
+  }
+
+  /** A process that blocks in each round is slow, and not paused: failures must still be detected in about the usual time. */
+  private countedPart(gapMs: number, endMs: number): number {
+    const { lastPauseMs, maxGapMs } = this;
+    const recurs = endMs - gapMs - this.pauseEndedAtMs <= maxGapMs && gapMs <= MAX_ROUND_GAP_MS;
+    this.lastPauseMs = gapMs;
+    this.pauseEndedAtMs = endMs;
+    const roundMs = Math.min(
+      gapMs,
+      lastPauseMs,
+      MAX_ROUND_MS,
+      this.timeoutMs() / ROUNDS_IN_TIMEOUT,
+    );
+    return Math.max(maxGapMs / 2, recurs ? roundMs : 0);
   }
 
   private get maxGapMs(): number {

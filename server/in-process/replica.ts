@@ -65,6 +65,14 @@ export function setLogin(replica: ReplicatingServer, primary: ReplicatingServer)
   const { config } = replica.engine.context;
   config.override('primaryuser', login.user);
   config.override('primaryauth', login.password);
+  // After a failover, the primary may be a server with other users, or with no password.
+  replica.engine.primaryLink.beforeLogin = () => {
+    const engine = primaryOf(replica);
+    const next = (replica.network.servers as readonly ReplicatingServer[]).find(
+      (one) => one.engine === engine,
+    );
+    if (next !== undefined && config.values.primaryauth === login.password) setLogin(replica, next);
+  };
   return true;
 }
 

@@ -51,6 +51,10 @@ export class SentinelService implements SentinelHost {
     this.saveRetry = new SaveRetry(context.clock);
     this.logic = new Sentinel(this);
     context.peerClock.maxJumpMs = () => this.logic.state.periods['tilt-trigger'];
+    context.peerClock.timeoutMs = () =>
+      Math.min(
+        ...[...this.logic.state.primaries.values()].map(({ settings }) => settings.downAfterMs),
+      );
     this.names = new SentinelNames(context, (...change) => {
       if (this.timer !== null)
         context.background.run(() => nameResolved(this.sentinel.state, ...change));

@@ -104,6 +104,9 @@ export class PrimaryLink implements HandshakeHost {
     return this.context.peerClock.elapsedMs();
   }
 
+  /** Lets an in-process server choose its login for the present primary. @internal */
+  beforeLogin = (): void => {};
+
   get settings(): ConfigValues {
     return this.context.config.values;
   }
@@ -228,6 +231,7 @@ export class PrimaryLink implements HandshakeHost {
   }
 
   identify(): ReplicaIdentity {
+    this.beforeLogin();
     const { primaryauth, primaryuser, replicaAnnounceIp, replicaAnnouncePort } = this.settings;
     return {
       user: primaryuser,

@@ -190,3 +190,23 @@ slowTest('A server with a peer in another process takes a pause for its own stal
     t.equal(Math.round((peerClock.elapsedMs() - beforeMs) / HOUR_MS), 1);
   }
 });
+
+t.test('A process that blocks in each round fails over in about the usual time', async (t) => {
+  const { clock, pause } = pausableClock();
+  const config = { 'cluster-node-timeout': 5000 };
+  const cluster = closing(t, await createCluster({ clock, config, replicas: 1, seed: 1 }));
+  const primary = cluster.primaryOf('name');
+  const [replica] = cluster.replicasOf(primary);
+  const rounds = async (count) => {
+    for (let i = 0; i < count; i++) {
+      pause(500);
+      await clock.advance(1);
+    }
+  };
+  await rounds(60);
+  t.equal(await primary.call('SET', 'name', 'Ada'), 'OK', 'no healthy node is replaced');
+  await rounds(2);
+  primary.faults.freeze();
+  await rounds(30);
+  t.equal(await replica.call('GET', 'name'), 'Ada');
+});

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Redis as IORedis } from 'ioredis';
 import t from 'tap';
-import { createSentinel } from 'valkey-ts';
+import { createSentinel, createServer } from 'valkey-ts';
 import { Redis } from 'valkey-ts/ioredis';
 import { kept, startSentinel, startServer } from '../../helpers/library.js';
 import { slowTest } from '../../helpers/slow.js';
@@ -114,4 +114,20 @@ t.test('What a Sentinel could not watch is refused', async (t) => {
   t.throws(() => sentinel.primaryOf('nobody'), /one of mymaster/);
   await primary.close();
   await t.rejects(createSentinel({ primaries }), /the primary mymaster is closed/);
+});
+
+t.test('a failover works in both directions if only one server has a password', async (t) => {
+  const first = await createServer({ clock: 'manual', config: { requirepass: 'plum' } });
+  const second = await createServer({ replicaOf: first });
+  const sentinel = await createSentinel({ primaries: { main: first } });
+  t.teardown(() => Promise.all([sentinel, second, first].map((one) => one.close())));
+  for (const [next, other] of [
+    [second, first],
+    [first, second],
+  ]) {
+    await sentinel.settled();
+    t.equal(await sentinel.failover(), next);
+    await sentinel.settled();
+    t.match(await other.call('INFO', 'replication'), /master_link_status:up/);
+  }
 });
