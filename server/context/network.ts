@@ -84,7 +84,7 @@ export class SystemNetwork implements Network {
     const lookup = lookupBy((name) => resolver.lookUp(name));
     const options = isDeferred
       ? { port, ...NOT_YET }
-      : { host, port, lookup, ...this.sourceFor(source, [source], [host]) };
+      : { host, port, lookup, ...reusable(host), ...this.sourceFor(source, [source], [host]) };
     const socket = isSecure
       ? connectWithTls({ ...options, ...nameOf(host), ...this.tls.connectOptions })
       : net.connect(options);
@@ -95,6 +95,7 @@ export class SystemNetwork implements Network {
         socket.connect({ host, port, lookup: lookupBy(async () => to), ...local });
       });
     }
+    if (source === '' && isName(host)) bindEachAttempt(socket);
     socket.setNoDelay(true);
     return socket.once(isSecure ? 'secureConnect' : 'connect', opened);
   }
@@ -118,6 +119,20 @@ export class SystemNetwork implements Network {
     this.unusableSource = source;
     return {};
   }
+}
+
+/** Node sets SO_REUSEADDR only on a socket that it binds. Without it, no server can listen at a link's port until a minute after its end. */
+function reusable(ip: string): { localAddress?: string } {
+  return isName(ip) ? {} : { localAddress: net.isIPv6(ip) ? '::' : '0.0.0.0' };
+}
+
+/** As `reusable`, for a name. With `localAddress`, Node would try only one of its IP addresses. */
+function bindEachAttempt(socket: net.Socket): void {
+  socket.on('connectionAttempt', (ip: string) => {
+    const handle = Reflect.get(socket, '_handle');
+    if (net.isIPv6(ip)) handle?.bind6?.('::', 0, 0);
+    else handle?.bind?.('0.0.0.0', 0);
+  });
 }
 
 /** The `lookup` option of a socket. */

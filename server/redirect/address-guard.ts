@@ -108,6 +108,7 @@ interface ConnectOptions {
   readonly host?: unknown;
   readonly port?: unknown;
   readonly path?: unknown;
+  readonly localAddress?: unknown;
   readonly lookup?: LookupFunction;
 }
 
@@ -297,10 +298,12 @@ class AddressGuard {
     };
     if (destination === 'claim') return router?.link(socket, address, listener);
     // Only the listener's own IP address is safe: `localhost` may also resolve to that of a real server.
-    if (destination === 'listener') return dial({ host: ownHost });
+    if (destination === 'listener') return dial({ host: ownHost, localAddress: undefined });
     if (destination === 'preset') return preset?.link(socket, address, listener);
     if (destination === 'ancestor') {
-      outside?.link(socket, address, listener, (to) => dial({ ...to, path: undefined }));
+      outside?.link(socket, address, listener, (to) =>
+        dial({ ...to, path: undefined, localAddress: undefined }),
+      );
       return socket;
     }
     if (destination === 'nowhere') return refuse(refusalOf(address));
