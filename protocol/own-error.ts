@@ -1,8 +1,13 @@
 /** The engine may run in another realm than the test, where the engine's errors are no instances of `Error`. */
+import { readable } from './bytes/bytes.js';
 import { isError } from './thrown.js';
 
-/** Returns `thrown`; for an error of another realm, a copy that is an `Error` of this one. */
+/** Returns `thrown` with a readable message; for an error of another realm, a copy that is an `Error` of this one. */
 export function ownError(thrown: unknown): unknown {
+  if (isError(thrown) && readable(thrown.message) !== thrown.message) {
+    Reflect.set(thrown, 'stack', readable(thrown.stack ?? ''));
+    Reflect.set(thrown, 'message', readable(thrown.message));
+  }
   if (!isError(thrown) || Object.prototype.isPrototypeOf.call(Error.prototype, thrown))
     return thrown;
   const Own = [RangeError, TypeError].find((one) => isKindOf(thrown, one.name)) ?? Error;

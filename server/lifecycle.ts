@@ -145,7 +145,9 @@ export class ServerLifecycle implements Lifecycle {
 
   /** @internal */
   datasetStored(kind: 'aof' | 'rdb'): void {
-    this.server.missingData.stored(kind);
+    const { aof, missingData } = this.server;
+    missingData.stored(kind);
+    if (kind === 'aof' || aof.state === 'off') aof.files.markOutdated(kind === 'rdb');
   }
 
   /** Replicas that wait for a full sync go before scheduled saves. */

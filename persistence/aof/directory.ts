@@ -92,6 +92,11 @@ export class AofDirectory {
     return `${this.names.prefix}.unsynced`;
   }
 
+  /** An empty file of this name tells the next startup that the RDB file was saved while the AOF was off. */
+  get outdatedName(): string {
+    return `${this.names.prefix}.outdated`;
+  }
+
   /** Name of the incremental file that is written until the first rewrite after `appendonly yes` is complete. */
   get temporaryIncrementName(): string {
     return `${TEMPORARY}${this.names.prefix}.incr`;

@@ -21,7 +21,7 @@ import type { FaultyRule } from './rights.js';
 import { faultOfRoleName, type Role } from './role.js';
 import { splitIntoRules } from './rules.js';
 import { DEFAULT_USER, type User } from './user.js';
-import { overriddenPassword, type Users, type UsersAndRoles } from './users.js';
+import { keepPassword, type Users, type UsersAndRoles } from './users.js';
 
 /** What an ACL file holds: its users and roles, or all errors in one text. */
 export type AclFileContents = UsersAndRoles | { readonly errors: string };
@@ -64,8 +64,11 @@ export class AclFile {
     }
     const contents = readAclFile(text, aclfile, this.users, (warning) => log.warning(warning));
     if ('errors' in contents) return contents;
-    const user = contents.users.find(({ name }) => name === DEFAULT_USER);
-    const warning = overriddenPassword(requirepass, user, `the ACL file ${aclfile}`);
+    const given = contents.users.find(({ name }) => name === DEFAULT_USER);
+    if (requirepass === '') return contents;
+    const user = given ?? this.users.newDefault();
+    const warning = keepPassword(requirepass, user, `the ACL file ${aclfile}`);
+    if (given === undefined) return { ...contents, users: [...contents.users, user] };
     if (warning !== undefined) log.warning(warning);
     return contents;
   }

@@ -24,19 +24,16 @@ export function userSettings(commands: CommandTable, config: Config): UserSettin
 }
 
 /**
- * A warning if `requirepass` has no effect, as `source` replaces the user `default`; else undefined.
+ * Gives a new user `default` the password of `requirepass`, if it would otherwise need none.
  *
- * @param user - The new user `default`; undefined if `source` has none, which leaves it without a password.
+ * @returns A warning if `source` disagrees with `requirepass`.
  */
-export function overriddenPassword(
-  requirepass: string,
-  user: User | undefined,
-  source: string,
-): string | undefined {
-  const isOpen = user === undefined || (user.isOn && user.needsNoPassword);
-  if (requirepass === '' || (!isOpen && user.accepts(requirepass))) return undefined;
-  const result = isOpen ? 'clients need NO password' : 'that password is not accepted';
-  return `WARNING: requirepass is overridden by ${source}: ${result}. Set the password there, in a line 'user default on >password ...'.`;
+export function keepPassword(requirepass: string, user: User, source: string): string | undefined {
+  if (requirepass === '' || (!user.needsNoPassword && user.accepts(requirepass))) return undefined;
+  if (!user.needsNoPassword || !user.isOn)
+    return `WARNING: requirepass is overridden by ${source}: that password is not accepted. Set the password there, in a line 'user default on >password ...'.`;
+  user.change([`>${requirepass}`]);
+  return `WARNING: ${source} gives the user default no password, but requirepass is set: clients need that password.`;
 }
 
 export class Users {

@@ -192,7 +192,8 @@ function readFiles(
   pattern: string,
   folder: string,
   warnings: string[],
-  texts?: ConfigTexts,
+  texts: ConfigTexts | undefined,
+  isIncluded = false,
 ): Source[] {
   const name = fromByteString(pattern);
   const attempt = <T>(what: string, read: () => T, textOf = systemErrorText): T => {
@@ -209,7 +210,10 @@ function readFiles(
     );
   const isPattern = /[*?[]/.test(pattern);
   const expand = () => expandGlob(resolve(folder, name), skip);
-  const names = isPattern ? attempt(name, expand, fileErrorText) : [name];
+  const found = isPattern ? attempt(name, expand, fileErrorText) : [];
+  // Only an `include` with a wildcard may find nothing. Otherwise a mistyped path would drop settings such as the password.
+  const mayBeEmpty = isIncluded && /[*?]/.test(pattern);
+  const names = found.length > 0 || mayBeEmpty ? found : [name];
   return names.map((one) => {
     const path = resolve(folder, one);
     const text = texts?.get(path) ?? attempt(one, () => readTextFile(path));
@@ -449,7 +453,13 @@ class Loader {
   private include(pattern: string): string | undefined {
     if (this.includeDepth === MAX_INCLUDE_DEPTH) return 'Too many files include one another';
     this.includeDepth++;
-    const files = readFiles(pattern, this.config.path('dir'), this.warnings, this.sources.texts);
+    const files = readFiles(
+      pattern,
+      this.config.path('dir'),
+      this.warnings,
+      this.sources.texts,
+      true,
+    );
     for (const source of files) this.load(source);
     this.includeDepth--;
     return undefined;

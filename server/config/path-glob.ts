@@ -1,6 +1,6 @@
-/** Finds files by pattern, like a shell: `*`, `?` and `[…]` match within one part of a path. */
+/** Finds files by pattern, like a shell: `*`, `?` and `[…]` match within one part of a path, unless a file has that very name. */
 
-import { lstatSync, readdirSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync } from 'node:fs';
 import { dirname, join, parse, sep } from 'node:path';
 import { codeOf } from '../../protocol/thrown.js';
 
@@ -43,10 +43,9 @@ export function expandGlob(
     .slice(root.length)
     .split(sep)
     .filter((one) => one !== '')) {
-    const matches = partMatcher(part);
-    const isPattern = /[*?[]/.test(part);
     found = found.flatMap((folder) => {
-      const names = isPattern ? (entriesOf(folder) ?? []).filter(matches) : [part];
+      const isPattern = /[*?[]/.test(part) && !existsSync(join(folder, part));
+      const names = isPattern ? (entriesOf(folder) ?? []).filter(partMatcher(part)) : [part];
       return names.map((name) => join(folder, name));
     });
   }

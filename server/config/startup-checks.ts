@@ -100,14 +100,6 @@ export function warnOfNoWebAssembly(log: WarningLog): void {
   );
 }
 
-/** Logs a warning under Node's permission model, which forbids fsync. @internal */
-export function warnOfPermissions(log: WarningLog): void {
-  if (!('permission' in process) || process.permission === undefined) return;
-  log.warning(
-    "WARNING: Node's permission model forbids fsync, so the server cannot save its data.",
-  );
-}
-
 const BACKLOG_LIMIT_FILE = '/proc/sys/net/core/somaxconn';
 
 /** Logs a warning when the system's limit is below `tcp-backlog`. */

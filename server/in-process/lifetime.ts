@@ -145,7 +145,7 @@ export class Lifetime {
     const openingRest = setup.rest && web.openRest(setup.rest);
     // A failure is thrown below, where the promise is awaited.
     openingRest?.catch(() => {});
-    if (loadsFiles) await run.storage.load();
+    if (loadsFiles) await run.storage.load(!this.isRestarting);
     else run.storage.startEmpty();
     if (this.isRestarting) this.checkWanted(lastClose);
     fill();

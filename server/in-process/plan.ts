@@ -45,7 +45,7 @@ export function planOf(
 /**
  * As `planOf`, for a server that a program asks for. Without `dir`, its files end with it, which only a test can want.
  *
- * @throws {RangeError} When a program asks for persistence, and does not say where.
+ * @throws {RangeError} When a program asks for persistence and does not say where, or the reverse.
  * @internal
  */
 export function checkedPlan(
@@ -54,8 +54,14 @@ export function checkedPlan(
   commands: readonly Command[],
 ): StartupPlan {
   const plan = planOf(options, commands);
+  const isKept = persists(plan.config.values);
+  if (!plan.isTemporary && !isKept && !plan.parameters.includes('save')) {
+    throw new RangeError(
+      `Cannot ${action}: dir alone keeps no data. Add appendonly: true or save points, such as save: '3600 1', to config. To only load its files, add save: ''`,
+    );
+  }
   const isInTest = addressGuard.outside !== null || workerId(process.env) !== '';
-  if (isInTest || !plan.isTemporary || !persists(plan.config.values)) return plan;
+  if (isInTest || !plan.isTemporary || !isKept) return plan;
   const name = plan.config.values.appendonly ? 'appendonly' : 'save';
   throw new RangeError(
     `Cannot ${action}: ${name} needs dir. Add it to config, such as dir: '.' for the working directory`,

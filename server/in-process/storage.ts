@@ -7,6 +7,7 @@ import { startThreadPool } from '../context/thread-pool.js';
 import { LoadFailure } from '../persistence/loading.js';
 import { persists } from '../persistence/rdb-save.js';
 import type { Server } from '../server.js';
+import { checkDataFiles } from '../startup/data-files.js';
 import { checkStoredLayout } from '../startup/nodes.js';
 import type { ValkeyErrorCode } from './method-options.js';
 import type { Warnings } from './warnings.js';
@@ -33,11 +34,12 @@ export class Storage {
   }
 
   /** Loads the files, and starts the server. @throws {Error} With a `code`, and the reason that the log would have. */
-  async load(): Promise<void> {
+  async load(isFirst: boolean): Promise<void> {
     const { warnings } = this;
     const logged = warnings.collect();
     try {
       this.lock();
+      if (isFirst && !this.engine.context.config.isPrivate) checkDataFiles(this.engine);
       await this.engine.lifecycle.startFromDisk();
     } catch (cause) {
       throw startFailure(cause, logged().join(' '));

@@ -1,4 +1,5 @@
 /** The log of an in-process server. Its warnings go to the application, or become part of an error. */
+import { readable } from '../../protocol/bytes/bytes.js';
 import type { LogWriter } from '../log/log.js';
 
 /** Valkey logs these as warnings in every shutdown, or in many. */
@@ -27,11 +28,12 @@ export class Warnings implements LogWriter {
     this.output?.notice(message);
   }
 
-  warning(message: string): void {
+  warning(given: string): void {
+    const message = readable(given);
     this.count++;
     this.last = message;
     if (ROUTINE.test(message)) return;
-    this.output?.warning(message);
+    this.output?.warning(given);
     if (this.collected === null) this.report(message.trim());
     // The last warnings say why a load has failed.
     else if (this.collected.push(message.trim()) > MAX_COLLECTED) this.collected.splice(1, 1);
@@ -40,7 +42,7 @@ export class Warnings implements LogWriter {
   /** A warning about stored data, which is never held back. */
   urgent(message: string): void {
     this.output?.warning(message);
-    this.report(message, true);
+    this.report(readable(message), true);
   }
 
   /** Holds warnings back. @returns A function that ends this, and returns them. */

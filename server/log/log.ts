@@ -2,11 +2,12 @@
  * The server's log. pino filters by level, builds each record and writes it as a JSON line. For the other two values of
  * `log-format`, its destination renders the record as text. output.ts writes the lines.
  *
- * Lines look like Valkey's in each `log-format` and `log-timestamp-format`. Messages are texts, not byte strings. They
+ * Lines look like Valkey's in each `log-format` and `log-timestamp-format`. Messages may contain byte strings. They
  * are written in UTF-8 and cut off at the size of Valkey's buffer.
  */
 
 import { type DestinationStream, type Logger, pino } from 'pino';
+import { readable } from '../../protocol/bytes/bytes.js';
 import type { ConfigValues } from '../config/parameters/table.js';
 import type { OffsetAt } from './posix-time-zone.js';
 import { timeZone } from './time-zone.js';
@@ -127,11 +128,11 @@ export class Log {
 
   warning(message: string): void {
     this.write('warning', message);
-    this.onWarning(message);
+    this.onWarning(readable(message));
   }
 
   private write(level: LogLevel, message: string): void {
-    const text = cut(message);
+    const text = cut(readable(message));
     this.logger[level](text);
     if (this.syslog !== null && this.isEnabled(level)) this.syslog.write(level, text);
   }
@@ -142,8 +143,9 @@ export class Log {
   }
 
   /** Writes text of any length, such as a crash report: as it is in the legacy format, else as one notice. */
-  raw(text: string): void {
+  raw(message: string): void {
     if (!this.isEnabled('notice')) return;
+    const text = readable(message);
     if (this.isLegacy) this.options.sink.write(`${text}\n`);
     else this.logger.notice(text.trim());
     for (const line of text.match(/[^\r\n]+/g) ?? []) this.syslog?.write('notice', cut(line));

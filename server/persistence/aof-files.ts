@@ -120,6 +120,17 @@ export class AofFiles {
     }
   }
 
+  /** Records whether the RDB file has newer data than these files: see `checkDataFiles`. */
+  markOutdated(isOutdated: boolean): void {
+    const { directory } = this;
+    try {
+      if (!isOutdated) directory.remove(directory.outdatedName);
+      else if (!this.manifest.isEmpty) directory.touch(directory.outdatedName);
+    } catch (error) {
+      this.context.log.verbose(failureText(error));
+    }
+  }
+
   /** The files have been replaced. */
   unmark(): void {
     const { directory } = this;

@@ -14,7 +14,7 @@ import { withFile } from '../../persistence/disk.js';
 import { systemErrorText } from '../../persistence/strerror.js';
 import type { ServerContext } from '../context/context.js';
 import type { Aof } from './aof.js';
-import { repairCommand } from './aof-messages.js';
+import { changedLineEnds, repairCommand } from './aof-messages.js';
 import {
   AofReplay,
   type AofReplayParts,
@@ -161,7 +161,14 @@ export class AofLoader {
     const { disk, log } = this.context;
     try {
       const offset = hasRdbPart(disk, path) ? yield* this.loadRdb(path, name) : 0;
-      return yield* this.replay.runRequests(path, name, offset);
+      const end = yield* this.replay.runRequests(path, name, offset);
+      const converted =
+        end.read === AofRead.end && end.offset >= this.sizeOf(name)
+          ? undefined
+          : changedLineEnds(disk, path, end.offset);
+      if (converted === undefined) return end;
+      log.warning(converted);
+      throw new LoadFailure(false);
     } catch (error) {
       if (error instanceof LoadFailure) throw error;
       if (error instanceof ReplayFailure) {

@@ -160,17 +160,13 @@ export class Aof {
     this.files.readManifest(appendonly);
   }
 
-  /** No AOF was loaded at the start: warns if the files on disk do not match `appendonly`. */
+  /** No AOF was loaded at the start: warns if it is going to be created from an RDB file. */
   noteStartFromRdb(hasRdb: boolean): void {
     const { config, log } = this.context;
     const { appendonly, dbfilename } = config.values;
     if (appendonly && hasRdb) {
       log.warning(
         `appendonly is on, but there is no AOF yet: it is created from the data of ${dbfilename}.`,
-      );
-    } else if (!appendonly && !hasRdb && !this.files.manifest.isEmpty) {
-      log.warning(
-        `appendonly is off and there is no ${dbfilename}: the server starts empty, although ${this.files.directory.path} holds an AOF.`,
       );
     }
   }

@@ -41,7 +41,13 @@ export function startCluster(
     );
   }
   cluster.start(clientPorts);
-  for (const address of knownBindAddresses(values.bind, context.network.resolver)) {
+  // The bus has no password, and a node that announces the loopback address has all its peers on this machine.
+  const ownIp = values.clusterAnnounceIp || cluster.now.state.myself.ip;
+  const isLocal = context.config.isShardNode && /^(127\.|::1$)/.test(ownIp);
+  for (const address of knownBindAddresses(
+    isLocal ? [ownIp] : values.bind,
+    context.network.resolver,
+  )) {
     const { host, text } = address;
     try {
       if (address.error !== undefined) throw address.error;

@@ -23,7 +23,6 @@ import {
   reduceMaxClients,
   warnOfBacklog,
   warnOfNoWebAssembly,
-  warnOfPermissions,
   warnOfUnusedSettings,
 } from '../config/startup-checks.js';
 import { StartRefused, StartupFailure } from '../context/failures.js';
@@ -39,6 +38,7 @@ import { LoadFailure } from '../persistence/loading.js';
 import { runNamedIn } from '../redirect/node-options.js';
 import { reportServer } from '../redirect/run-directory.js';
 import { Server } from '../server.js';
+import { checkDataFiles } from '../startup/data-files.js';
 import { checkStoredLayout } from '../startup/nodes.js';
 import { applyPlan, type StartupPlan } from '../startup/plan.js';
 import { advise } from './advice.js';
@@ -184,7 +184,6 @@ async function serve(
   logStart(log, isBare, loaded.stdin);
   for (const warning of loaded.warnings) log.warning(warning);
   warnOfNoWebAssembly(log);
-  warnOfPermissions(log);
   const refused = reduceMaxClients(config, openFileLimit(), log);
   if (refused !== undefined) log.warning(refused);
   if (refused !== undefined || !fitThreadPool((text) => log.warning(text))) {
@@ -328,10 +327,12 @@ async function openAllPorts(server: Server): Promise<string[]> {
  * @param hasDir - Without `dir`, servers that were started side by side share the working directory, as in Valkey.
  * @throws {StartRefused} When the server would start empty beside data, or replace that of another server.
  */
-function checkDirectory({ aof, cluster, context, rdbSave }: Server, hasDir: boolean): void {
+function checkDirectory(server: Server, hasDir: boolean): void {
+  const { aof, cluster, context, rdbSave } = server;
   const { config, log } = context;
   if (cluster === null)
     checkStoredLayout(config, config.path('dir'), null, (text) => log.warning(text));
+  checkDataFiles(server);
   if (config.values.save.length === 0) return;
   if (config.values.appendonly) aof.findFiles();
   rdbSave.sharesFile = !hasDir;

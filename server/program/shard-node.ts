@@ -46,7 +46,7 @@ export interface NodeStatus extends ReplicaStatus {
 }
 
 export type NodeRequest =
-  | { readonly kind: 'status' | 'takeOver' | 'forceShutdown' }
+  | { readonly kind: 'status' | 'takeOver' }
   | { readonly kind: 'meet'; readonly ip: string; readonly ports: NodePorts };
 
 /** Every request is answered with the status after it. The first message has the number 0: the node now serves. */
@@ -74,7 +74,6 @@ export function answerSupervisor(server: Server, cluster: ServerCluster): void {
 
 function carryOut(request: NodeRequest, { context }: Server, { now }: ServerCluster): void {
   if (request.kind === 'meet') now.meet(request.ip, request.ports);
-  else if (request.kind === 'forceShutdown') context.shutdown.schedule(new Set(['force', 'now']));
   else if (now.failOver('takeover') === undefined) {
     context.log.notice('Taking over the primary (its process has ended, and may have lost data).');
   }

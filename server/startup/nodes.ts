@@ -81,10 +81,14 @@ export function checkStoredLayout(
       return false;
     }
   };
-  const find = (layout: keyof typeof WRITERS): string | undefined =>
-    (layout === 'single' ? DATA_NAMES.map((name) => config.path(name)) : [`${layout}-0`])
-      .map((name) => join(dir, name))
-      .find(exists);
+  const dataIn = (folder: string): string | undefined =>
+    DATA_NAMES.map((name) => join(folder, config.path(name))).find(exists);
+  const find = (layout: keyof typeof WRITERS): string | undefined => {
+    if (layout === 'single') return dataIn(dir);
+    const folderOf = (index: number): string => join(dir, `${layout}-${index}`);
+    for (let i = 0; exists(folderOf(i)); i++) if (dataIn(folderOf(i))) return folderOf(i);
+    return undefined;
+  };
   for (const layout of ['shard', 'node', 'single'] as const) {
     // `--shards` can join a single server, and checks that itself.
     if (layout === (own ?? 'single') || (layout === 'single' && own === 'shard')) continue;

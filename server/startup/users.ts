@@ -3,7 +3,7 @@ import { byteString } from '../../protocol/bytes/bytes.js';
 import { DeclaredUsers } from '../acl/declared-users.js';
 import { splitIntoRules } from '../acl/rules.js';
 import { DEFAULT_USER } from '../acl/user.js';
-import { overriddenPassword, userSettings } from '../acl/users.js';
+import { keepPassword, userSettings } from '../acl/users.js';
 import type { Directives } from '../config/file.js';
 import { StartupFailure } from '../context/failures.js';
 import type { Server } from '../server.js';
@@ -57,9 +57,8 @@ function putDeclared({ accounts, acl, context }: Server, declared: DeclaredUsers
   const made = declared.make(log);
   if (made === null) throw new StartupFailure(FAILED, []);
   for (const role of made.roles) acl.users.roles.set(role.name, role);
-  for (const user of made.users) accounts.put(user);
   const user = made.users.find(({ name }) => name === DEFAULT_USER);
-  const warning =
-    user && overriddenPassword(config.values.requirepass, user, 'the configuration file');
+  const warning = user && keepPassword(config.values.requirepass, user, 'the configuration file');
   if (warning !== undefined) log.warning(warning);
+  for (const one of made.users) accounts.put(one);
 }

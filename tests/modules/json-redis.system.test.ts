@@ -185,7 +185,11 @@ t.test(
         });
     });
     await once(primary.listen(0, '127.0.0.1'), 'listening');
-    const config = { replicaof: `127.0.0.1 ${primary.address().port}`, dir: temporaryFolder(t) };
+    const config = {
+      replicaof: `127.0.0.1 ${primary.address().port}`,
+      dir: temporaryFolder(t),
+      save: '',
+    };
     const replica = await createServer({ modules: ['json'], config });
     await t.resolves(untilReply(() => replica.call('JSON.GET', 'k').catch(String), /^\[1,4\]$/));
     await replica.close();

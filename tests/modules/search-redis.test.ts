@@ -328,7 +328,7 @@ for (const [form, config, save] of [
     const server = await createServer({
       modules: ['search'],
       listen: false,
-      config: options.config,
+      config: { ...options.config, save: '' },
     });
     t.teardown(() => server.close());
     t.strictSame(definitions(server), expected);

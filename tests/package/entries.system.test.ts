@@ -103,7 +103,7 @@ t.test('The library works with built-in classes of another realm, as with jsdom'
     const errors = ['Error', 'TypeError', 'RangeError'];
     for (const name of [...names, ...errors]) globalThis[name] = runInContext(name, realm);
     const { createServer } = require('valkey-ts');
-    createServer({ listen: false, config: { dir: '/', dbfilename: 'none.rdb' } }).then(async (server) => {
+    createServer({ listen: false, config: { save: '', dir: '/', dbfilename: 'none.rdb' } }).then(async (server) => {
       const heard = [];
       const client = server.client();
       client.onPush = (message) => heard.push(message);

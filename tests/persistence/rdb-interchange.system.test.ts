@@ -35,7 +35,10 @@ t.test('Valkey loads our files, and valkey-check-rdb accepts them', async (t) =>
   const reference = await needReference(t);
   const found = findReference();
   if (reference === null || found === null) return;
-  const ours = await createServer({ listen: false, config: { dir: reference.directory } });
+  const ours = await createServer({
+    listen: false,
+    config: { save: '', dir: reference.directory },
+  });
   t.teardown(() => ours.close());
   const random = seeded(t);
   await makeVariedData((...args) => ours.call(...args), random, KEYS);
@@ -61,7 +64,10 @@ t.test('We load files of Valkey, compressed or not', async (t) => {
       KEYS,
     );
     await reference.wire.send(['SAVE']);
-    const ours = await createServer({ listen: false, config: { dir: reference.directory } });
+    const ours = await createServer({
+      listen: false,
+      config: { save: '', dir: reference.directory },
+    });
     t.teardown(() => ours.close());
     t.equal(dataDigest(ours.engine.context.keyspace).hex, await digestOf(reference));
   }
@@ -71,14 +77,14 @@ t.test('Function libraries are saved and loaded, in both directions', async (t) 
   const reference = await needReference(t);
   if (reference === null) return;
   const dir = reference.directory;
-  const ours = closing(t, await createServer({ listen: false, config: { dir } }));
+  const ours = closing(t, await createServer({ listen: false, config: { save: '', dir } }));
   await ours.call('FUNCTION', 'LOAD', ANSWER_LIBRARY);
   await ours.call('SAVE');
   await reference.wire.send(['DEBUG', 'RELOAD', 'NOSAVE']);
   t.equal(String(await reference.wire.send(['FCALL', 'answer', '0'])), ':42\r\n');
   await reference.wire.send(['FUNCTION', 'LOAD', 'REPLACE', ANSWER_LIBRARY.replace('42', '43')]);
   await reference.wire.send(['SAVE']);
-  const next = closing(t, await createServer({ listen: false, config: { dir } }));
+  const next = closing(t, await createServer({ listen: false, config: { save: '', dir } }));
   t.equal(await next.call('FCALL', 'answer', '0'), 43);
 });
 
@@ -91,7 +97,7 @@ t.test('Files of all versions load as on Valkey', async (t) => {
   for (const name of files) {
     const dir = temporaryFolder(t);
     copyFileSync(join(assets, name), join(dir, 'dump.rdb'));
-    const config = { dir, 'rdb-version-check': 'relaxed' };
+    const config = { save: '', dir, 'rdb-version-check': 'relaxed' };
     const ours = await createServer({ listen: false, config }).catch(() => null);
     const reference = await startReference(t, [
       ...['--dir', dir, '--rdb-version-check', 'relaxed', '--sanitize-dump-payload', 'yes'],
@@ -161,7 +167,7 @@ t.test('Values in all RDB encodings get the same encoding in memory as on Valkey
     config = { ...config, ...changes };
     const { call, port } = await startServer(t, {
       listen: true,
-      config: { ...config, dir: directory, 'enable-debug-command': 'yes' },
+      config: { save: '', ...config, dir: directory, 'enable-debug-command': 'yes' },
     });
     const ours = closing(t, await connect(port));
     for (const setting of Object.entries(config)) await wire.send(['CONFIG', 'SET', ...setting]);

@@ -139,7 +139,7 @@ slowTest('no stream of a primary violates an invariant', async (t) => {
   await once(primary, 'listening');
   for (let run = 0; run < Number(process.env.COUNT ?? runSize(40, 300)); run++) {
     const dir = temporaryFolder(t);
-    const config = { 'repl-diskless-load': 'swapdb', 'enable-debug-command': 'yes', dir };
+    const config = { save: '', 'repl-diskless-load': 'swapdb', 'enable-debug-command': 'yes', dir };
     const { call, server } = await startServer(t, { config, replays: false });
     const connected = once(primary, 'connection');
     await call('REPLICAOF', '127.0.0.1', (primary.address() as AddressInfo).port);

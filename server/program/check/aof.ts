@@ -6,6 +6,7 @@ import { type Disk, readHead } from '../../../persistence/disk.js';
 import { FileLock } from '../../../persistence/file-lock.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { changedLineEnds } from '../../persistence/aof-messages.js';
 import { type AofReplay, type FileEnd, hasRdbPart } from '../../persistence/aof-replay.js';
 import { type Checker, CheckFailure, FIX_OR_RESTORE, print, sizeOf } from './checker.js';
 import { confirm, countLines, cutFiles } from './cut.js';
@@ -138,7 +139,10 @@ class AofCheck {
     const offset = isRdb ? checker.load(path, replay.loadRdb(path)) : 0;
     if (isRdb) print('RDB preamble is OK, proceeding with AOF tail...');
     if (checker.server.loading.rdbCreatedAtSeconds > this.untilSeconds) throw this.tooEarly(path);
-    return checker.load(path, replay.runRequests(path, byteString(basename(path)), offset));
+    const end = checker.load(path, replay.runRequests(path, byteString(basename(path)), offset));
+    const converted = changedLineEnds(this.disk, path, end.offset);
+    if (converted !== undefined) throw new CheckFailure(converted);
+    return end;
   }
 
   private tooEarly(path: string): CheckFailure {

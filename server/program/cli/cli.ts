@@ -1,7 +1,7 @@
 /** `valkey-ts cli`: a client whose standard output and exit code are those of valkey-cli. It must not import the engine. */
 import { readFileSync } from 'node:fs';
 import { systemErrorText } from '../../../persistence/strerror.js';
-import { fromByteString, untilZero } from '../../../protocol/bytes/bytes.js';
+import { fromByteString } from '../../../protocol/bytes/bytes.js';
 import { quoted } from '../../../protocol/split-words.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import { PROGRAM_NAME } from '../../context/own-files.js';
@@ -53,8 +53,7 @@ async function run(options: CliOptions): Promise<number> {
     );
     return 0;
   }
-  // A plain command is sent even after a failed login: the server may need none.
-  if (!(await session.connect()) && hasMode) return 1;
+  if (!(await session.connect())) return 1;
   if (flags['--rdb'] !== undefined) {
     await (await import('./rdb.js')).saveRdb(session.connection, flags['--rdb']);
     return 0;
@@ -109,13 +108,10 @@ async function scan(session: CliSession): Promise<void> {
       `${Number(flags['--count'] ?? 10)}`,
     );
     if (type !== 'array') throw new Error(`SCAN error: ${next}`);
+    // The shell would cut the name there, and pass another key to the next command.
     if (format !== 'numbered' && keys.some((key) => key.includes('\0')))
-      await printError(
-        'Warning: a key is truncated at its zero byte. Use --no-raw to see all of it.',
-      );
-    await print(
-      keys.map((key) => `${format === 'numbered' ? quoted(key) : untilZero(key)}\n`).join(''),
-    );
+      throw new Error('Error: a key has a zero byte. Use --no-raw to see it.');
+    await print(keys.map((key) => `${format === 'numbered' ? quoted(key) : key}\n`).join(''));
     await session.pause();
     cursor = next;
   } while (cursor !== '0');

@@ -1,7 +1,7 @@
 /** Runs commands that are given as lines: from a file or a pipe, or typed at the prompt. */
 import { splitWords } from '../../config/parameters/quoting.js';
 import { print, printError } from './output.js';
-import type { CliSession } from './session.js';
+import { type CliSession, WrongDatabase } from './session.js';
 
 /** Splitting a line takes an array element for each byte. */
 const MAX_LINE_BYTES = 64 * 1024 * 1024;
@@ -35,10 +35,11 @@ async function* readLines(): AsyncGenerator<string, undefined> {
   yield rest;
 }
 
-/** As in valkey-cli, the next command reconnects after a failure. Only a script that follows messages or MONITOR ends. */
+/** As in valkey-cli, the next command reconnects after a failure. A script ends only if it follows messages or MONITOR, or a SELECT fails. */
 export async function runLines(session: CliSession, source: LineSource): Promise<void> {
   const report = (error: Error): Promise<unknown> => {
-    if (session.state.isMonitoring && source.aroundMessage === undefined) throw error;
+    const endsScript = session.state.isMonitoring || error instanceof WrongDatabase;
+    if (endsScript && source.aroundMessage === undefined) throw error;
     const isLost = session.isConnected && session.connection.failure !== null;
     if (isLost || error.name === 'SyntaxError') session.disconnect();
     return printError(error.message);

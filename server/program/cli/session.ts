@@ -27,6 +27,9 @@ class ConnectionState {
   printsPushes = process.stdout.isTTY;
 }
 
+/** A SELECT has failed. It ends a script, whose commands would change another database. */
+export class WrongDatabase extends Error {}
+
 export class CliSession {
   readonly options: CliOptions;
   address: Address;
@@ -63,7 +66,10 @@ export class CliSession {
     this.current = await CliConnection.open(this.address, this.options);
     const password = passwordOf(this.options);
     const user = flags['--user'] === undefined ? [] : [flags['--user']];
-    if (password !== undefined && !(await this.prepare('AUTH', ...user, password))) return false;
+    const isRejected = password !== undefined && !(await this.prepare('AUTH', ...user, password));
+    // Scripts often pass a password to a server that needs none. But a command must not run as another user.
+    if (isRejected && (user.length > 0 || (await this.connection.call('PING')).type === 'error'))
+      return false;
     if (!(await this.selectDatabase())) return false;
     if (flags['-3'] || (flags['--json'] && !flags['-2']))
       this.state.isResp3 = await this.prepare('HELLO 3');
@@ -108,6 +114,8 @@ export class CliSession {
     if (/^p?sync$/.test(name))
       throw new Error('valkey-ts cli does not support SYNC and PSYNC. Use --rdb.');
     if (!this.isConnected) await this.reconnect();
+    if (!/^(auth|hello|select)$/.test(name) && !(await this.selectDatabase()))
+      throw new WrongDatabase('Error: the command was not sent');
     for (let i = 0; i !== count; i++) {
       let reply = await this.exchange(request, head);
       for (let hops = 1; await this.followRedirection(reply); hops++) {
@@ -116,6 +124,8 @@ export class CliSession {
       }
       if (reply === null) return this.disconnect();
       await this.track(head, reply);
+      if (name === 'select' && reply.type === 'error' && this.readsLines && !process.stdin.isTTY)
+        throw new WrongDatabase('Error: the remaining commands were not sent');
       while (this.state.isMonitoring) await this.printReply();
       await this.pause();
     }

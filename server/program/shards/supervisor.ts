@@ -130,28 +130,23 @@ export class Supervisor implements TakeoverParts {
   }
 
   /**
-   * A node that cannot save refuses to shut down. It tries again for `shutdown-timeout` seconds, in which an operator can
-   * make room. Then it ends without saving, as the rest of its cluster is gone.
+   * A node that cannot save refuses to shut down. It tries again until an operator makes room, or tells it to
+   * discard its data.
    */
   private async watchShutdown(node: NodeProcess): Promise<void> {
     const { clock } = this;
-    const seconds = this.config.values.shutdownTimeout;
-    let endMs: number | null = null;
+    let hasWarned = false;
     let dueMs = clock.elapsedMs() + RETRY_MS;
     for (; node.phase !== 'down'; await sleep(clock, POLL_MS)) {
       if (clock.elapsedMs() < dueMs || (await node.ask())?.isStopping !== false) continue;
       dueMs = clock.elapsedMs() + RETRY_MS;
-      if (endMs === null) {
-        endMs = clock.elapsedMs() + seconds * 1000;
+      if (!hasWarned) {
         this.warn(
-          `The ${node.name} refuses to shut down: ${node.logHint}. Trying for ${seconds} s.`,
+          `The ${node.name} refuses to shut down: ${node.logHint}. It keeps trying. Repair its disk, or discard its unsaved writes with SHUTDOWN NOSAVE FORCE.`,
         );
       }
-      if (clock.elapsedMs() < endMs) node.signal('SIGTERM');
-      else {
-        this.fail(`The ${node.name} could not save, and is forced to end.`);
-        await node.ask({ kind: 'forceShutdown' });
-      }
+      hasWarned = true;
+      node.signal('SIGTERM');
     }
   }
 

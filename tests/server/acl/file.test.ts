@@ -52,7 +52,7 @@ t.test('a file with errors changes nothing, and all errors are reported', async 
   );
   t.strictSame(await call('ACL', 'USERS'), ['ada', 'default']);
   await t.rejects(
-    createServer({ config: { dir, aclfile: 'users.acl' } }),
+    createServer({ config: { save: '', dir, aclfile: 'users.acl' } }),
     /users\.acl:1: Syntax error/,
   );
 });

@@ -141,7 +141,6 @@ t.test('the program warns of a requirepass without effect', async (t) => {
     return program.stdout();
   };
   const log = await logOf('--aclfile', aclfile);
-  t.match(log, / # .*requirepass is overridden by the ACL file .*NO password/);
   t.match(log, / # .*users\.acl:1: quotes are read as part of the word/);
   t.match(await logOf('--user', 'default', 'on', '>other'), 'that password is not accepted');
   t.notMatch(await logOf('--user', 'default', 'on', '>pw'), 'requirepass');

@@ -134,10 +134,6 @@ t.test('appendonly yes beside a dump.rdb starts with its data, and writes the AO
   rmSync(join(machine.folder, 'dump.rdb'));
   await scene.crash(machine);
   t.equal(await ask(machine, 'get k'), 'kept');
-  machine.kill();
-  machine.settings.appendonly = 'no';
-  await scene.start(machine);
-  t.equal(scene.count('the server starts empty, although'), 1);
 });
 
 slowTest(

@@ -134,7 +134,7 @@ export class Library implements Subject {
 
   constructor(root: string, config: object, topology?: object) {
     const dir = join(root, 'data/project/valkey');
-    const shared = { clock: 'manual', config: { ...config, dir }, seed: 1 };
+    const shared = { clock: 'manual', config: { save: '', ...config, dir }, seed: 1 };
     this.options = { ...shared, ...(topology ?? { listen: false, onWarning() {} }) };
   }
 

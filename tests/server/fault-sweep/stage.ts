@@ -60,7 +60,7 @@ export class Stage {
   async start({ config: own, isCluster, names, seed = 1 }, storage: string): Promise<void> {
     const optionsOf = (name, more = {}) => {
       const dir = storage === 'memory' ? {} : { dir: join(this.directory, name) };
-      const config = { ...CONFIG, ...STORAGE[storage], ...dir, ...own, ...more };
+      const config = { save: '', ...CONFIG, ...STORAGE[storage], ...dir, ...own, ...more };
       return { clock: this.clock, config, modules: ['search'], seed };
     };
     if (isCluster) {

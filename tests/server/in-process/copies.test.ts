@@ -248,8 +248,8 @@ t.test('a server does not start empty beside the data of another layout', async 
     ['appendonlydir', startCluster],
   ]) {
     const dir = temporaryFolder(t);
-    mkdirSync(join(dir, name));
-    await t.rejects(start(t, { config: { dir } }), {
+    mkdirSync(join(dir, name, 'appendonlydir'), { recursive: true });
+    await t.rejects(start(t, { config: { save: '', dir } }), {
       code: 'ERR_VALKEY_START',
       message: new RegExp(`${name} is from`),
     });
@@ -260,7 +260,7 @@ t.test('a server does not start empty beside the data of another layout', async 
 t.test('a server with data of its own only names the other', async (t) => {
   const dir = temporaryFolder(t);
   await (await startServer(t, { config: { dir }, data: { a: 1 } })).call('SAVE');
-  mkdirSync(join(dir, 'node-0'));
+  mkdirSync(join(dir, 'node-0/appendonlydir'), { recursive: true });
   const warnings = [];
   const onWarning = (text) => warnings.push(text.replace(/^.*[/\\]/, ''));
   const { server } = await startServer(t, { config: { dir }, onWarning });

@@ -54,7 +54,7 @@ async function checkServer(t, persistence) {
   const modules = random.int(2) === 0 ? [failures.module] : [];
   const shared = { clock, listen: false, modules, onWarning() {}, seed: 1 };
   const config = { ...LFU, ...persistence, 'repl-diskless-sync-delay': 0 };
-  const primary = await createServer({ ...shared, config: { ...config, dir } });
+  const primary = await createServer({ ...shared, config: { save: '', ...config, dir } });
   const newReplica = () => createServer({ ...shared, config: LFU, replicaOf: primary });
   let replica = await newReplica();
   let model = new Map();
@@ -120,7 +120,7 @@ async function checkServer(t, persistence) {
       await primary.close();
       const copy = temporaryFolder(t);
       cpSync(dir, copy, { recursive: true });
-      const reader = await createServer({ ...shared, config: { ...config, dir: copy } });
+      const reader = await createServer({ ...shared, config: { save: '', ...config, dir: copy } });
       compare(clock, [reader.engine], model, 'loading the files', false);
       await reader.close({ save: false });
       await primary.restart();

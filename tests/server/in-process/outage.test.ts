@@ -39,7 +39,7 @@ for (const [config, expected] of [
   t.test(`a crash keeps what the files have: ${JSON.stringify(config)}`, async (t) => {
     const server = await start(t, {
       clock: 'system',
-      config: { dir: temporaryFolder(t), ...config },
+      config: { save: '', dir: temporaryFolder(t), ...config },
     });
     for (const line of ['SET a saved', 'SAVE', 'SET a restarted'])
       await server.call(...line.split(' '));
@@ -107,7 +107,7 @@ t.test('a rejected restart leaves the server running', async (t) => {
 slowTest('each node recovers only its own file', async (t) => {
   const { nodes } = await start(
     t,
-    { shards: 2, config: { dir: temporaryFolder(t) } },
+    { shards: 2, config: { save: '', dir: temporaryFolder(t) } },
     createCluster,
   );
   await nodes[1].call('SET', 'a', 1);
@@ -131,6 +131,7 @@ for (const appendonly of ['no', 'yes']) {
         const config = () => ({
           appendonly,
           dir: temporaryFolder(t),
+          save: '',
           'repl-diskless-sync-delay': 0,
         });
         const primary = await start(t, { config: config() });

@@ -139,7 +139,7 @@ t.test('the directory of a process that was killed is deleted by the next', asyn
 });
 
 t.test('with dir, a replica keeps the file of its full sync', async (t) => {
-  const config = { dir: folder(t) };
+  const config = { save: '', dir: folder(t) };
   const primary = await createServer({ data: { k: 'v' } });
   const replica = await createServer({ config, replicaOf: primary });
   await replica.restart({ keepData: false });

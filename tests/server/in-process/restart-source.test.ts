@@ -92,7 +92,7 @@ t.test('a crash says what it discards', async (t) => {
   for (const [config, lines, loss] of [
     [{}, [], /discards all keys \(2\)\. Settings and users/],
     [
-      { dir: temporaryFolder(t) },
+      { save: '', dir: temporaryFolder(t) },
       ['SAVE', 'DEL a'],
       /discards the changes since the last save \(1\)/,
     ],
@@ -110,8 +110,8 @@ t.test('a crash says what it discards', async (t) => {
 t.test('REST restarts a server with stored data only with enable-debug-command', async (t) => {
   for (const [config, isAllowed] of [
     [{}, true],
-    [{ dir: temporaryFolder(t) }, false],
-    [{ dir: temporaryFolder(t), 'enable-debug-command': 'local' }, true],
+    [{ save: '', dir: temporaryFolder(t) }, false],
+    [{ save: '', dir: temporaryFolder(t), 'enable-debug-command': 'local' }, true],
   ]) {
     for (const name of ['restart', 'crash-and-recover']) {
       const server = await start(t, { config, listen: true, rest: { token: 'secret' } });

@@ -28,7 +28,7 @@ function application(t: Test) {
     const server = await createServer({
       listen: false,
       onWarning: (line) => warnings.push(line),
-      config: { dir, ...config },
+      config: { save: '', dir, ...config },
       ...options,
     });
     t.teardown(() => server.close({ save: false }));
@@ -70,7 +70,7 @@ t.test('close() completes an AOF that was just turned on, and saves a cluster', 
   for (const count of [1, 2]) {
     const cluster = await createCluster({
       shards: 2,
-      config: { dir: join(dir, '../cluster'), ...RDB },
+      config: { save: '', dir: join(dir, '../cluster'), ...RDB },
     });
     t.equal(await cluster.call('INCR', 'n'), count);
     await cluster.close();

@@ -16,7 +16,7 @@ function directory(t: Test, settings: object = { save: '3600 1' }) {
     const server = await createServer({
       onWarning,
       ...options,
-      config: { dir, ...settings, ...more },
+      config: { save: '', dir, ...settings, ...more },
     });
     t.teardown(() => server.close({ save: false }));
     return server;

@@ -279,8 +279,12 @@ t.test(
     const first = await startAppending(t, dir);
     const inUse = /appendonlydir: another server in this process uses them$/;
     await t.rejects(startAppending(t, dir), { message: inUse });
-    const other = await startAppending(t, dir, { appenddirname: 'other' });
-    const late = await startAppending(t, dir, { appendonly: 'no' });
+    const other = await startAppending(t, dir, { appenddirname: 'other', dbfilename: 'other.rdb' });
+    const late = await startAppending(t, dir, {
+      appendonly: 'no',
+      save: '',
+      dbfilename: 'late.rdb',
+    });
     await t.rejects(late.call('CONFIG', 'SET', 'appendonly', 'yes'), /Unable to turn on AOF/);
     const port = `${await freePort()}`;
     const program = startProgram(t, ['--port', port, '--dir', dir, '--appendonly', 'yes']);

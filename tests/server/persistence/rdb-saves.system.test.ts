@@ -272,14 +272,16 @@ t.test('Most commands are refused while data is being loaded', async (t) => {
 });
 
 t.test(
-  'a warning names another server that uses the same file',
+  'a second server that would save to the same file does not start',
   { skip: process.platform !== 'linux' && 'needs the locks of Linux' },
   async (t) => {
     const { call, dir } = await startSaver(t);
     t.equal(await call('SAVE'), 'OK');
     const port = `${await freePort()}`;
     const program = startProgram(t, ['--port', port, '--dir', dir]);
-    await program.says(`dump.rdb is also written by process ${process.pid}: each save replaces`);
-    await program.says('Ready to accept connections');
+    t.matchStrict(await program.ended(), {
+      code: 1,
+      stdout: new RegExp(`dump.rdb: process ${process.pid} uses it`),
+    });
   },
 );

@@ -202,6 +202,71 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
     await (await start(AOF)).says(`It is kept as ${aof('1.incr.aof.unlisted')}`);
     t.strictSame(readFileSync(aof('1.incr.aof.unlisted')), writes);
   },
+  async 'an AOF with newer data than the RDB file prevents a start without it'(
+    t,
+    { failedStart, fill, keys, start },
+  ) {
+    await (await start(RDB)).stop();
+    await fill(AOF);
+    t.matchStrict(await failedStart(RDB), {
+      code: 1,
+      stdout: /has newer data.*appendonly yes.*move it away/,
+    });
+    t.equal(await keys({ ...AOF, ...RDB }), ':2');
+    t.equal(await keys(RDB), ':2', 'that start has saved both');
+  },
+  async 'an RDB file with newer data prevents a start from the AOF'(
+    t,
+    { aof, dir, failedStart, fill, keys, start },
+  ) {
+    await fill({ ...AOF, ...RDB });
+    const server = await start(RDB);
+    await server.send('SET', 'c', '1');
+    await server.stop();
+    t.matchStrict(await failedStart(AOF), {
+      code: 1,
+      stdout: new RegExp(`has newer data.*${aof('outdated')}`),
+    });
+    const enabled = await start(RDB);
+    await enabled.send('CONFIG', 'SET', 'appendonly', 'yes');
+    await enabled.says('rewrite finished successfully');
+    await enabled.stop();
+    t.equal(await keys(AOF), ':3');
+    rmSync(join(dir, 'dump.rdb'));
+    t.matchStrict(await failedStart(RDB), { code: 1, stdout: /has the only data/ });
+  },
+  async 'converted line ends in an AOF are named, and no repair is advised'(
+    t,
+    { aof, failedStart, fill },
+  ) {
+    await fill(AOF);
+    const text = readFileSync(aof('1.incr.aof'), 'latin1');
+    for (const end of ['\n', '\r\r\n']) {
+      const converted = text.replaceAll('\r\n', end);
+      writeFileSync(aof('1.incr.aof'), converted, 'latin1');
+      const check = startCommand(
+        t,
+        [...programCommand(), '--check-aof', '--fix', aof('manifest')],
+        'y\n',
+      );
+      for (const { code, stderr = '', stdout } of [await failedStart(AOF), await check.ended()]) {
+        t.equal(code, 1);
+        t.match(stdout + stderr, /line ends of .*incr.aof were converted/);
+        t.notMatch(stdout + stderr, '--fix');
+      }
+      t.equal(readFileSync(aof('1.incr.aof'), 'latin1'), converted);
+    }
+  },
+  async 'a name outside ASCII is readable'(t, { dir, failedStart, fill }) {
+    const settings = { ...AOF, appendfilename: 'café-日本.aof' };
+    await fill(settings);
+    writeFileSync(join(dir, 'appendonlydir/café-日本.aof.1.incr.aof'), 'damaged\r\n');
+    for (const one of [settings, { aclfile: 'café-日本/users.acl', save: '' }]) {
+      const { stdout } = await failedStart(one);
+      t.match(stdout, 'café-日本');
+      t.notMatch(stdout, 'Ã');
+    }
+  },
   async 'a second copy cannot use the AOF'(t, { failedStart, start }) {
     const { pid } = (await start(AOF)).process;
     t.matchStrict(await failedStart(AOF), {
@@ -209,9 +274,12 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
       stdout: new RegExp(`process ${pid} uses them`),
     });
   },
-  async 'a second copy is warned about the RDB file'(t, { start }) {
+  async 'a second copy cannot use the RDB file'(t, { failedStart, start }) {
     const { pid } = (await start(RDB)).process;
-    await t.resolves((await start(RDB)).says(`dump.rdb is also written by process ${pid}`));
+    t.matchStrict(await failedStart(RDB), {
+      code: 1,
+      stdout: new RegExp(`dump.rdb: process ${pid} uses it`),
+    });
   },
 };
 

@@ -35,7 +35,7 @@ function run(args: readonly string[], input = '', command = programCommand()) {
 /** An RDB file, and an AOF whose base has `base` and whose last file sets a, b and c, ten seconds apart. */
 async function makeFiles(t: Test, settings = {}) {
   const dir = temporaryFolder(t);
-  const config = { dir, databases: 32, 'aof-timestamp-enabled': true, ...settings };
+  const config = { save: '', dir, databases: 32, 'aof-timestamp-enabled': true, ...settings };
   const clock = new ManualClock(START_SECONDS * 1000);
   const start = (more = {}) =>
     createServer({ clock, listen: false, modules: ['json'], config: { ...config, ...more } });
@@ -375,7 +375,7 @@ t.test('a duplicate key is found, although no key is kept', async (t) => {
 
 t.test('the memory of a check does not grow with the data', NEEDS_PROC, async (t) => {
   const dir = temporaryFolder(t);
-  await using server = await createServer({ listen: false, config: { dir } });
+  await using server = await createServer({ listen: false, config: { save: '', dir } });
   const peakOnExit = `data:text/javascript,process.on('exit', () => console.log(fs.readFileSync('/proc/self/status', 'latin1'))); import fs from 'node:fs'`;
   const command = programCommand(process.execPath, ['--import', peakOnExit]);
   const peakMib = async () => {
@@ -432,7 +432,7 @@ t.test("the keys stay for the auxiliary data of a user's module", async (t) => {
     };`,
   );
   const modules = [(await import(path)).default];
-  await using server = await createServer({ listen: false, modules, config: { dir } });
+  await using server = await createServer({ listen: false, modules, config: { save: '', dir } });
   await server.call('SET', 'k', 'v');
   await server.call('SAVE');
   t.matchStrict(run(['--check-rdb', join(dir, 'dump.rdb'), '--loadmodule', path]), {

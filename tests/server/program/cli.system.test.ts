@@ -163,3 +163,30 @@ t.test('the prompt', needsPython(), async (t) => {
   await second.type('\x03');
   t.equal((await second.ended).code, 0);
 });
+
+t.test('no command runs after a failed SELECT or login', async (t) => {
+  const { port } = await startServing(t, ['--user', 'app', 'on', '>pw', '+ping']);
+  await ask(port, 'SET', 'precious', '1');
+  for (const [line, input] of [
+    ['-n 16 flushdb'],
+    ['-n -1 flushdb'],
+    [`-u redis://localhost:${port}/16 flushdb`],
+    ['-n 16', 'flushdb\n'],
+    ['-n 16 --pipe', 'flushdb\r\n'],
+    ['-2', 'select 16\nflushdb\n'],
+    ['--user app --pass wrong flushdb'],
+  ]) {
+    t.equal((await runClient(t, cli(`-p ${port} ${line}`), input)).code, 1, line);
+    t.equal(await ask(port, 'DBSIZE'), ':1\r\n');
+  }
+  t.matchStrict(await runClient(t, cli(`-p ${port} -a unneeded dbsize`)), {
+    code: 0,
+    stdout: /^1\n$/,
+  });
+  await ask(port, 'SET', 'precious\0other', '1');
+  t.matchStrict(await runClient(t, cli(`-p ${port} --scan --pattern *other`)), {
+    code: 1,
+    stdout: /^$/,
+    stderr: /zero byte/,
+  });
+});

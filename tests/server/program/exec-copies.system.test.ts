@@ -1,11 +1,6 @@
-/** The data that `exec` and the library copy between servers, and the directories of the other kind of cluster. */
-import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import t from 'tap';
 import { freePort, freePorts } from '../../helpers/ports.js';
 import { exec, project, VALKEY_TS } from '../../helpers/project.js';
-import { until } from '../../helpers/until.js';
 
 /** Sends each argument as a request, with `|` between its words, and prints the last line of each reply. */
 const SEND = `
@@ -122,40 +117,25 @@ t.test('CONFIG SET cannot move a server of exec', async (t) => {
     t.match(result.stdout, /^-ERR .*'port'.*cannot change\n-ERR .*'bind'.*cannot change\n\+OK\n$/);
 });
 
-t.test("each kind of cluster names the other's directory", async (t) => {
-  const { cwd, run, start } = project(t, { 'send.cjs': SEND });
-  for (const path of ['one/shard-0', 'other/node-0'])
-    mkdirSync(join(cwd, path), { recursive: true });
-  const warningOf = async (...options) => (await run(exec(...options, ...send('PING')))).stderr;
-  t.match(
-    await warningOf('--dir=one', '--shards=1'),
-    /shard-0 is from the standalone server's --shards/,
-  );
-  t.match(await warningOf('--dir=one'), /shard-0 belongs to a cluster/);
-  t.match(
-    await warningOf('--dir=other', '--shards=1', '--save='),
-    /node-0 .* neither save nor appendonly/,
-  );
-  for (const options of [[], ['--shards', '1']]) {
+t.test("no server starts empty beside another kind of cluster's data", async (t) => {
+  const files = { 'one/shard-0/dump.rdb': '', 'other/node-0/log': '', 'other/node-1/dump.rdb': '' };
+  const { run } = project(t, { ...files, 'unused/shard-0/nodes.conf': '' });
+  for (const options of [[], ['--shards=1']]) {
+    t.matchStrict(await run(exec('--dir=one', ...options, 'true')), {
+      code: 1,
+      stderr: /shard-0 is from the standalone server's --shards, and is not loaded/,
+    });
     const ports = ['--port', `${await freePort()}`, '--cluster-port', `${await freePort()}`];
-    const server = start([
-      ...VALKEY_TS,
-      '--dir',
-      'other',
-      '--bind',
-      '127.0.0.1',
-      '--save',
-      '',
-      ...ports,
-      ...options,
-    ]);
-    let log = '';
-    for (const stream of [server.stdout, server.stderr]) stream.on('data', (text) => (log += text));
-    await until(() => /Ready/.test(log));
-    t.match(log, /node-0 is from .*--shards.*, and is not loaded/);
-    server.kill();
-    await once(server, 'close');
+    const settings = [...ports, '--dir', 'other', ...options.flatMap((one) => one.split('='))];
+    const { code, stderr, stdout } = await run([...VALKEY_TS, ...settings]);
+    t.equal(code, 1);
+    t.match(stdout + stderr, /node-1 is from .*--shards.*, and is not loaded/);
   }
+  t.equal(
+    (await run(exec('--dir=unused', 'true'))).code,
+    0,
+    'a directory without data is no obstacle',
+  );
 });
 
 t.test('--strict fails a run with shards that has crossed slots', async (t) => {

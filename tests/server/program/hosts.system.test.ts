@@ -281,15 +281,16 @@ t.test('a big-endian machine is rejected by each program, and by the library', a
   }
 });
 
-t.test("under Node's permission model, the server says that it cannot save", async (t) => {
+t.test("under Node's permission model, only a cache starts", async (t) => {
   const flags = process.allowedNodeEnvironmentFlags;
   const model = flags.has('--permission') ? '--permission' : '--experimental-permission';
   const node = [model, '--allow-fs-read=*', ...(flags.has('--allow-net') ? ['--allow-net'] : [])];
-  const program = startCommand(t, [
-    ...programCommand(process.execPath, node),
-    '--port',
-    `${await freePort()}`,
-  ]);
-  await program.says('Ready to accept');
-  t.match(program.stdout(), "Node's permission model forbids fsync");
+  const command = [...programCommand(process.execPath, node), '--port', `${await freePort()}`];
+  for (const settings of [[], ['--save', '', '--appendonly', 'yes']]) {
+    t.matchStrict(await startCommand(t, [...command, ...settings]).ended(), {
+      code: 1,
+      stdout: /could never save: Node's permission model .* set save "" and appendonly no/,
+    });
+  }
+  await t.resolves(startCommand(t, [...command, '--save', '']).says('Ready to accept'));
 });

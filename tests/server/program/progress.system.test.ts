@@ -22,7 +22,9 @@ async function filled(t, args: readonly string[]) {
 
 t.test('a long load logs its progress', async (t) => {
   const dir = ['--dir', temporaryFolder(t)];
-  await (await filled(t, dir)).client.send(['SAVE']);
+  const first = await filled(t, dir);
+  first.program.process.kill('SIGTERM');
+  await first.program.ended();
   const slow = ['--key-load-delay', '100000', '--loading-process-events-interval-bytes', '1024'];
   const program = startProgram(t, ['--port', `${await freePort()}`, ...dir, ...slow]);
   await program.says('Still loading');

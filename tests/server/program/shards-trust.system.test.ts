@@ -212,13 +212,19 @@ t.test('TLS alone, with a password', { skip: noOpenssl }, async (t) => {
   client.close();
 });
 
-t.test('a node that cannot save makes the exit code 1', async (t) => {
+t.test('a node that cannot save keeps running until it can', async (t) => {
   const { args, dir, port } = await place(t, 1);
   const program = await ready(t, [...args, '--shards', '1', '--shutdown-timeout', '0']);
   rmSync(join(dir, 'shard-0/dump.rdb'), { force: true });
   mkdirSync(join(dir, 'shard-0/dump.rdb/in-the-way'), { recursive: true });
   await ask(port, 'SET b 1');
-  t.matchStrict(await stop(program), { code: 1, stdout: /could not save, and is forced to end/ });
+  program.process.kill('SIGTERM');
+  await program.says('It keeps trying');
+  t.match(await ask(port, 'GET b'), '1');
+  rmSync(join(dir, 'shard-0/dump.rdb'), { recursive: true });
+  t.equal((await program.ended()).code, 0);
+  await ready(t, [...args, '--shards', '1']);
+  await untilReply(() => ask(port, 'GET b'), /^\$1\r\n1/);
 });
 
 t.test('a join that nobody answers ends with the cause', FULL_RUN_ONLY, async (t) => {

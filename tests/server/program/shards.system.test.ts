@@ -1,6 +1,7 @@
 /** `--shards`: one command starts a whole cluster. */
 
 import { execFile } from 'node:child_process';
+import { connect } from 'node:net';
 import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import t, { type Test } from 'tap';
@@ -106,4 +107,19 @@ t.test('wrong options are refused', async (t) => {
   t.match(await refused('--shards', '2', '--port', '60000'), 'would need port 70001');
   const port = await freePort();
   t.match(await refused('--shards', '2', '--join', `localhost:${port}`), 'no server accepts');
+});
+
+t.test('the bus listens only where the nodes announce it', async (t) => {
+  const settings = await settingsFor(2);
+  await startProgram(t, ['--shards', '2', ...settings, '--requirepass', 'pw']).says(READY);
+  const attempt = (host, port) =>
+    new Promise((resolve) => {
+      const socket = connect({ host, port }, () => resolve(socket.destroy() && 'open'));
+      socket.on('error', ({ code }) => resolve(code));
+    });
+  t.equal(await attempt('127.0.0.2', Number(settings[1])), 'open');
+  for (const bus of [Number(settings[3]), Number(settings[3]) + 1]) {
+    t.equal(await attempt('127.0.0.1', bus), 'open');
+    t.equal(await attempt('127.0.0.2', bus), 'ECONNREFUSED');
+  }
 });

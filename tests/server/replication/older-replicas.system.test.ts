@@ -29,7 +29,13 @@ const asking = (wire) => async (line: string) => `${await wire.send(line.split('
 
 async function startOurs(t: Test, settings = {}) {
   const dir = folder(t);
-  const config = { dir, 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': 0, ...settings };
+  const config = {
+    save: '',
+    dir,
+    'enable-debug-command': 'yes',
+    'repl-diskless-sync-delay': 0,
+    ...settings,
+  };
   const server = closing(t, await createServer({ config }));
   const wire = closing(t, await connect(server.port));
   return { server, dir, port: server.port, ask: asking(wire), log: recordLog({ server }) };

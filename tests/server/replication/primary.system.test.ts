@@ -52,7 +52,7 @@ async function digests(server: ValkeyServer, replica: RunningReference) {
 }
 
 t.test('an empty stream begins with a PING, so that no replica stays at offset 0', async (t) => {
-  const config = { ...CONFIG, dir: t.testdir(), 'repl-ping-replica-period': 3600 };
+  const config = { save: '', ...CONFIG, dir: t.testdir(), 'repl-ping-replica-period': 3600 };
   const server = closing(t, await createServer({ config }));
   const replica = closing(t, await RawReplica.follow(server.port));
   await untilReply(() => server.call('INFO', 'replication'), /state=online/);
@@ -64,7 +64,9 @@ t.test('an empty stream begins with a PING, so that no replica stays at offset 0
 for (const way of ['yes', 'no']) {
   t.test(`a Valkey replica has the same data, repl-diskless-sync ${way}`, async (t) => {
     const dir = t.testdir();
-    const server = await createServer({ config: { ...CONFIG, dir, 'repl-diskless-sync': way } });
+    const server = await createServer({
+      config: { save: '', ...CONFIG, dir, 'repl-diskless-sync': way },
+    });
     t.teardown(() => server.close());
     await server.call('MSET', 'a', 1, 'b', 'x'.repeat(100_000));
     await server.call('HSETEX', 'h', 'EX', 1000, 'FIELDS', 2, 'f', 1, 'g', 2);
@@ -184,7 +186,10 @@ t.test('the replication offset counts writes before there are replicas, for WAIT
 });
 
 t.test('DEBUG REPLICATE sends a request to replicas, and does not run it here', async (t) => {
-  const server = closing(t, await createServer({ config: { ...CONFIG, dir: t.testdir() } }));
+  const server = closing(
+    t,
+    await createServer({ config: { save: '', ...CONFIG, dir: t.testdir() } }),
+  );
   const replica = closing(t, await RawReplica.follow(server.port));
   t.equal(await server.call('DEBUG', 'REPLICATE', 'SET', 'a', 1), 'OK');
   await replica.until(/\*3\r\n\$3\r\nSET\r\n\$1\r\na\r\n\$1\r\n1\r\n/);
@@ -319,7 +324,10 @@ t.test(
 
 t.test('a replica that comes while the RDB file is written gets that file', async (t) => {
   const config = { ...CONFIG, 'repl-diskless-sync': 'no', 'rdb-key-save-delay': 10_000 };
-  const server = closing(t, await createServer({ config: { ...config, dir: t.testdir() } }));
+  const server = closing(
+    t,
+    await createServer({ config: { save: '', ...config, dir: t.testdir() } }),
+  );
   await server.call('DEBUG', 'POPULATE', 100);
   const first = RawReplica.follow(server.port);
   await untilReply(() => server.call('INFO', 'persistence'), /rdb_bgsave_in_progress:1/);

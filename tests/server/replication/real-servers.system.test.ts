@@ -42,7 +42,7 @@ const fieldOf = async (member: Member, name: string) =>
   (await ask(member, 'INFO')).split(`\n${name}:`)[1]?.split('\r')[0];
 
 const startOurs: Starter = async (t, settings) => {
-  const config = { ...USUAL, dir: folder(t), ...settings };
+  const config = { save: '', ...USUAL, dir: folder(t), ...settings };
   const server = closing(t, await createServer({ config }));
   const wire = closing(t, await connect(server.port));
   const restart = async (more = {}) => {

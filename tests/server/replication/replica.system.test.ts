@@ -23,7 +23,7 @@ function folder(t: Test): string {
 }
 
 async function start(t: Test, config: Record<string, string | number> = {}): Promise<ValkeyServer> {
-  const server = await createServer({ config: { ...CONFIG, dir: folder(t), ...config } });
+  const server = await createServer({ config: { save: '', ...CONFIG, dir: folder(t), ...config } });
   t.teardown(() => server.close());
   return server;
 }
@@ -270,7 +270,7 @@ t.test('with an append-only file, the replicas of a restarted primary go on', as
 });
 
 t.test('what a restarted primary leaves out as expired goes on its replicas too', async (t) => {
-  const config = { dir: folder(t), 'repl-ping-replica-period': 1000 };
+  const config = { save: '', dir: folder(t), 'repl-ping-replica-period': 1000 };
   const first = await start(t, config);
   await first.call('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
   const replica = await start(t);

@@ -105,7 +105,7 @@ t.test('after SYNC, too, nothing follows the mark before an acknowledgement', as
 });
 
 t.test('a replica that does not take the RDB file holds up no other', async (t) => {
-  const config = { dir: folder(t), 'repl-diskless-sync': 'no', rdbcompression: 'no' };
+  const config = { save: '', dir: folder(t), 'repl-diskless-sync': 'no', rdbcompression: 'no' };
   const primary = await startPrimary(t, { ...config, 'rdb-key-save-delay': 1_000_000 });
   await primary.call('MSET', 'a', MEGABYTE, 'b', MEGABYTE);
   const [slow, fast] = [await startBeside(t, primary), await startBeside(t, primary)];

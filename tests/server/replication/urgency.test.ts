@@ -35,7 +35,7 @@ function urgencyAfterASecond({ engine }: ValkeyServer): number {
 const snapshotUrgency = ({ engine }: ValkeyServer) => engine.context.dataset.snapshotUrgency;
 
 async function startStalled(t: Test) {
-  const primary = await startPrimary(t, { ...CONFIG, dir: folder(t) });
+  const primary = await startPrimary(t, { ...CONFIG, dir: folder(t), save: '' });
   const replica = await startReplica(t, primary);
   primary.server.network.cut(primary.server, replica.server);
   await write(primary.server, 6);

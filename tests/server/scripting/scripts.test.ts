@@ -182,7 +182,7 @@ for (const [name, requests] of Object.entries(MOVES)) {
     while (!shutdown.isTakingLong) await new Promise((resolve) => setImmediate(resolve));
     void other.call('HELLO', '2', 'SETNAME', 'enough');
     t.strictSame(await server.stopped, { reason: 'shutdown' });
-    const next = closing(t, await createServer({ listen: false, config: { dir } }));
+    const next = closing(t, await createServer({ listen: false, config: { save: '', dir } }));
     t.strictSame(await next.call('MGET', 'from', 'to'), ['90', '10']);
   });
 }

@@ -21,7 +21,7 @@ function directory(t: Test, config: object = RDB, fixture = '') {
     const cluster = await createCluster({
       clock: 'manual',
       ...options,
-      config: { dir, ...config },
+      config: { save: '', dir, ...config },
     });
     t.teardown(() => cluster.close({ save: false }));
     return cluster;
@@ -163,7 +163,7 @@ for (const [fixture, size, wrongSizes] of [
 }
 
 t.test('the directory of a single server of 0.5.0 opens', async (t) => {
-  const server = await createServer({ config: { dir: directory(t, RDB, 'single').dir } });
+  const server = await createServer({ config: { save: '', dir: directory(t, RDB, 'single').dir } });
   t.teardown(() => server.close());
   t.strictSame(server.dump(), KEYS);
 });

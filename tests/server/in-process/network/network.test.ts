@@ -143,7 +143,7 @@ t.test('a server that takes nothing makes the sender wait', async (t) => {
 });
 
 t.test('replication runs over it: all data, then the stream', async (t) => {
-  const config = { ...CONFIG, dir: t.testdir() };
+  const config = { save: '', ...CONFIG, dir: t.testdir() };
   const { one, other, connect } = await startPair(t, { config });
   await other.call('SET', 'before', 1);
   const following = RawReplica.over(connect());

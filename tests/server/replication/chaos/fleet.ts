@@ -81,7 +81,7 @@ export class Fleet {
     const { server: primary } = this.primary;
     const { clock, network } = primary;
     const origin = isReplica ? { replicaOf: primary } : { network };
-    const all = { ...configFor(this.firstSeed), ...config };
+    const all = { save: '', ...configFor(this.firstSeed), ...config };
     const options = { listen: false, config: all, seed: ++this.seed } as const;
     return this.add(await createServer({ ...options, ...origin, clock }), config.dir);
   }

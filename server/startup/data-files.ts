@@ -1,0 +1,79 @@
+/** Keeps a server from starting if it would lose writes that it has confirmed, or is going to confirm. */
+import { join } from 'node:path';
+import { systemErrorText } from '../../persistence/strerror.js';
+import { codeOf } from '../../protocol/thrown.js';
+import { StartRefused } from '../context/failures.js';
+import { persists } from '../persistence/rdb-save.js';
+import type { Server } from '../server.js';
+
+const NOT_WRITABLE = ['EACCES', 'EPERM', 'EROFS'];
+const FORBIDDEN_BY_NODE = 'ERR_ACCESS_DENIED';
+
+/** Call it before the first load. @throws {StartRefused} @internal */
+export function checkDataFiles(server: Server): void {
+  if (persists(server.context.config.values)) checkSavable(server);
+  checkNewestIsLoaded(server);
+}
+
+function checkSavable({ context: { config, disk } }: Server): void {
+  const dir = config.path('dir');
+  const without = `If it is a cache, set save "" and appendonly no`;
+  try {
+    // The AOF has a directory of its own, and its own check.
+    if (config.values.save.length > 0) disk.checkWritable(dir);
+    if ('permission' in process) disk.syncFolder(dir);
+  } catch (cause) {
+    if (codeOf(cause) === FORBIDDEN_BY_NODE) {
+      const reason = "Node's permission model forbids it to write or fsync its files";
+      throw new StartRefused(
+        `The server could never save: ${reason}. Start Node without that model. ${without}.`,
+        { cause },
+      );
+    }
+    // Other errors may pass, and loading reports those that matter.
+    if (!NOT_WRITABLE.includes(codeOf(cause))) return;
+    throw new StartRefused(
+      `The server could never save to ${dir}: ${systemErrorText(cause)}. Make it writable, or choose another dir. ${without}.`,
+      { cause },
+    );
+  }
+}
+
+function checkNewestIsLoaded({ aof, context: { config, disk }, rdbSave }: Server): void {
+  const { directory } = aof.files;
+  const [prefix, rdb] = [config.path('appendfilename'), rdbSave.path];
+  const changedAtMs = (path: string): number => disk.stat(path)?.modifiedAtMs ?? -Infinity;
+  let times: { aof: number; rdb: number; outdated: number };
+  try {
+    const isData = (name: string): boolean =>
+      name.startsWith(prefix) &&
+      /^(\.\d+\.(base|incr)\.(aof|rdb))?$/.test(name.slice(prefix.length));
+    const paths = disk
+      .list(directory.path)
+      .filter(isData)
+      .map((name) => join(directory.path, name));
+    times = {
+      aof: Math.max(...[join(config.path('dir'), prefix), ...paths].map(changedAtMs)),
+      rdb: changedAtMs(rdb),
+      outdated: changedAtMs(directory.pathOf(directory.outdatedName)),
+    };
+  } catch {
+    return; // Loading reports the files that it needs and cannot read.
+  }
+  if (!config.values.appendonly && times.aof > times.rdb) {
+    const what = times.rdb === -Infinity ? 'the only data' : `newer data than ${rdb}`;
+    throw new StartRefused(
+      `appendonly is off, but the AOF in ${directory.path} has ${what}. To load it, start with appendonly yes. To start without it, move it away.`,
+    );
+  }
+  if (
+    config.values.appendonly &&
+    Math.min(times.aof, times.rdb) > -Infinity &&
+    times.outdated >= times.aof
+  ) {
+    throw new StartRefused(
+      `appendonly is on, but ${rdb} was saved while it was off, and has newer data than the AOF. To load that file, move ${directory.path} away. ` +
+        `To load the AOF all the same, delete ${directory.pathOf(directory.outdatedName)}.`,
+    );
+  }
+}
