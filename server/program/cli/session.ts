@@ -68,8 +68,7 @@ export class CliSession {
     const user = flags['--user'] === undefined ? [] : [flags['--user']];
     const isRejected = password !== undefined && !(await this.prepare('AUTH', ...user, password));
     // Scripts often pass a password to a server that needs none. But a command must not run as another user.
-    if (isRejected && (user.length > 0 || (await this.connection.call('PING')).type === 'error'))
-      return false;
+    if (isRejected && (user.length > 0 || (await this.needsLogin()))) return false;
     if (!(await this.selectDatabase())) return false;
     if (flags['-3'] || (flags['--json'] && !flags['-2']))
       this.state.isResp3 = await this.prepare('HELLO 3');
@@ -87,6 +86,11 @@ export class CliSession {
     const { type, words } = await this.connection.call(...request.split(' '), ...secrets);
     if (type === 'error') await printError(`${request} failed: ${words[0]}`);
     return type !== 'error';
+  }
+
+  private async needsLogin(): Promise<boolean> {
+    const { type, words } = await this.connection.call('PING');
+    return type === 'error' && `${words[0]}`.startsWith('NOAUTH');
   }
 
   private async selectDatabase(): Promise<boolean> {
@@ -114,7 +118,9 @@ export class CliSession {
     if (/^p?sync$/.test(name))
       throw new Error('valkey-ts cli does not support SYNC and PSYNC. Use --rdb.');
     if (!this.isConnected) await this.reconnect();
-    if (!/^(auth|hello|select)$/.test(name) && !(await this.selectDatabase()))
+    const isMisplaced = !/^(auth|hello|select)$/.test(name) && !(await this.selectDatabase());
+    // A script may log in later, and nothing runs until then.
+    if (isMisplaced && !(await this.needsLogin()))
       throw new WrongDatabase('Error: the command was not sent');
     for (let i = 0; i !== count; i++) {
       let reply = await this.exchange(request, head);

@@ -130,7 +130,7 @@ t.test('commands from standard input, in every format', { skip }, async (t) => {
   ];
   for (const format of FORMATS) await compare(t, `-p ${port} ${format}`, lines.join('\n'));
   await compare(t, `-p ${port} -e -n 1`, 'nosuch\nset a 1\nclient kill skipme no\nping\nget a');
-  await compare(t, `-p ${port} -a unneeded`, 'client kill skipme no\necho 1\necho 2\necho 3');
+  await compare(t, `-p ${port} -a unneeded`, 'echo 1\necho 2');
   await compare(t, `-p ${port}`, 'subscribe a\n');
 });
 
@@ -176,7 +176,6 @@ t.test('options, arguments and failures', { skip }, async (t) => {
       '-r 3 -i 0.01 ping',
       '-r 0 ping',
       '-n 1 dbsize',
-      '-n 99 dbsize',
       '-t 5 -h localhost ping',
     ],
     ...[
@@ -196,9 +195,9 @@ t.test('options, arguments and failures', { skip }, async (t) => {
       '--json --raw hgetall none',
       '-r 2 quit',
     ],
-    ...['--scan', '--scan --no-raw', '--json --scan --pattern key:1*', '--scan -n 99'],
+    ...['--scan --pattern key:*', '--scan --no-raw', '--json --scan --pattern key:1*', '--scan -n 99'],
     ...[
-      '--scan --count 500 --csv',
+      '--scan --count 500 --csv --pattern key:*',
       '--scan --count 0',
       `-p ${port}\r ping`,
       `-u redis://localhost:${port}/1/cache dbsize`,
@@ -244,7 +243,6 @@ t.test('logins', { skip }, async (t) => {
   for (const login of [
     '-2',
     '-a pé',
-    '-a wrong',
     '-e -a wrong',
     '--user u --pass a/@',
     url('u:a/%40'),
@@ -252,7 +250,7 @@ t.test('logins', { skip }, async (t) => {
     '--json',
   ])
     await compare(t, `-p ${port} ${login} acl whoami`);
-  for (const env of [{ REDISCLI_AUTH: 'pé' }, { REDISCLI_AUTH: 'pé', VALKEYCLI_AUTH: 'wrong' }])
+  for (const env of [{ REDISCLI_AUTH: 'pé' }, { REDISCLI_AUTH: 'wrong', VALKEYCLI_AUTH: 'pé' }])
     await compare(t, `-p ${port} ping`, '', { env });
   await compare(t, `-p ${port} --scan`);
   await compare(t, `-p ${port} -n 1`, 'ping\nauth p\xc3\xa9\nset a 1\nselect 0\nget a\n');

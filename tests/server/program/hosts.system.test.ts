@@ -109,7 +109,7 @@ async function runScenario(t: Test, command: readonly string[], writes) {
     const info = () => wire.send(['INFO', 'everything']);
     if (logs.length === 0) {
       replies.push(...(await wire.pipeline(writes)));
-      for (const job of ['BGSAVE', 'BGREWRITEAOF']) {
+      for (const job of ['BGREWRITEAOF', 'BGSAVE']) {
         replies.push(await wire.send([job]));
         await untilReply(info, /rdb_bgsave_in_progress:0.*aof_rewrite_in_progress:0/s);
       }
