@@ -133,7 +133,12 @@ async function contents(wire: WireConnection): Promise<string[]> {
 }
 
 async function startOurs(t, config = {}) {
-  const usual = { 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': '0', dir: folder(t) };
+  const usual = {
+    'enable-debug-command': 'yes',
+    'repl-diskless-sync-delay': '0',
+    dir: folder(t),
+    save: '',
+  };
   const server = closing(t, await createServer({ config: { ...usual, ...config } }));
   const wire = closing(t, await connect(server.port));
   return { port: server.port, wire };

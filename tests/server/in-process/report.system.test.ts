@@ -46,7 +46,7 @@ for (const [name, connect] of Object.entries({
       '0 incr n => :1',
       '0 set s 1 PX 50 => +OK',
       '0 blpop jobs 0 => *2 $4 jobs $1 a',
-      '60 s expired',
+      '51 s expired',
       '60 GET s => $-1',
       '60 RPUSH jobs a => :1',
       '60 incr n => :2',

@@ -20,7 +20,7 @@ type Settings = Readonly<Record<string, string>>;
 
 /** Starts a server with an append-only file in `dir`. It is closed at teardown. */
 async function startAppending(t: Test, dir: string, settings: Settings = {}) {
-  const config = { dir, appendonly: 'yes', 'enable-debug-command': 'yes', ...settings };
+  const config = { dir, appendonly: 'yes', save: '', 'enable-debug-command': 'yes', ...settings };
   return closing(t, await createServer({ listen: false, seed: 1, config }));
 }
 
@@ -276,15 +276,11 @@ t.test(
   { skip: process.platform !== 'linux' && 'needs the locks of Linux' },
   async (t) => {
     const dir = temporaryFolder(t);
+    const late = await startAppending(t, dir, { appendonly: 'no', dbfilename: 'late.rdb' });
     const first = await startAppending(t, dir);
     const inUse = /appendonlydir: another server in this process uses them$/;
     await t.rejects(startAppending(t, dir), { message: inUse });
     const other = await startAppending(t, dir, { appenddirname: 'other', dbfilename: 'other.rdb' });
-    const late = await startAppending(t, dir, {
-      appendonly: 'no',
-      save: '',
-      dbfilename: 'late.rdb',
-    });
     await t.rejects(late.call('CONFIG', 'SET', 'appendonly', 'yes'), /Unable to turn on AOF/);
     const port = `${await freePort()}`;
     const program = startProgram(t, ['--port', port, '--dir', dir, '--appendonly', 'yes']);

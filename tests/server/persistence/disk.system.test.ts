@@ -1,5 +1,5 @@
 /** Disks that fail, write few bytes at a time or lose power: no file stays open, and no confirmed write is lost. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SystemClock } from '../../../datatypes/clock.js';
@@ -145,6 +145,8 @@ interface Cut {
 
 /** The counter that a server loads after a power cut, or the error when it cannot start. */
 async function loadedFrom({ dir }: Cut): Promise<number | string> {
+  // Only the AOF's promises are checked, also where a later BGSAVE has more.
+  rmSync(join(dir, 'appendonlydir/appendonly.aof.outdated'), { force: true });
   try {
     const server = await createServer({ listen: false, config: { dir, appendonly: 'yes' } });
     const count = Number(await server.call('GET', 'n'));

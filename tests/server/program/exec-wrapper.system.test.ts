@@ -80,7 +80,9 @@ t.test(
       ['--no-warnings', '--run=outer'],
       ['-e', spawn],
     ])
-      t.matchStrict(await run(exec('--', 'node', ...args), env), { stdout: /^\[":1"\]/ });
+      t.matchStrict(await run(exec('--no-listen', '--', 'node', ...args), env), {
+        stdout: /^\[":1"\]/,
+      });
     t.equal(connections(), 0);
   },
 );

@@ -37,7 +37,7 @@ t.test('a configuration path is a name first, and must exist', async (t) => {
     const port = await freePort();
     await startProgram(t, [join(folder, 'valkey.conf'), '--port', `${port}`]).says('Ready to');
     t.match(await ask(port, 'PING'), /^-NOAUTH/, name);
-    const { code, stderr } = await startProgram(t, [join(folder, 'mistyped.conf')]).ended();
-    t.matchStrict({ code, stderr }, { code: 1, stderr: /can't open config file/ });
+    const mistyped = await startProgram(t, [join(folder, 'mistyped.conf')]).ended();
+    t.matchStrict(mistyped, { code: 1, stdout: /can't open config file/ });
   }
 });

@@ -111,7 +111,7 @@ t.test('wrong options are refused', async (t) => {
 
 t.test('the bus listens only where the nodes announce it', async (t) => {
   const settings = await settingsFor(2);
-  await startProgram(t, ['--shards', '2', ...settings, '--requirepass', 'pw']).says(READY);
+  await startProgram(t, ['--shards', '2', ...settings]).says(READY);
   const attempt = (host, port) =>
     new Promise((resolve) => {
       const socket = connect({ host, port }, () => resolve(socket.destroy() && 'open'));

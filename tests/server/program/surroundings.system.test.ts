@@ -46,7 +46,7 @@ t.test('the working directory may be closed to the user', { skip: notRoot }, asy
   words.push('--port', `${port}`);
   t.matchStrict(await startCommand(t, words).ended(), {
     code: 1,
-    stdout: /can't open the RDB file dump.rdb for reading: Permission denied/,
+    stdout: /could never save to .*: Permission denied. Make it writable/,
     stderr: /^$/,
   });
   const program = startCommand(t, [...words, '--dir', dir]);

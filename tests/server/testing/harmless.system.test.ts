@@ -117,7 +117,7 @@ t.test('no entry lets a client reach the real server', needsPython(), async (t) 
 t.test('the remedies of exec can be pasted', async (t) => {
   const real = await needReference(t);
   if (real === null) return;
-  const { run } = installed(t, { 'backend/.env': `JOBS=redis://localhost:${real.port}/1` });
+  const { run } = installed(t, { 'backend/.env': `QUEUE=redis://localhost:${real.port}/1` });
   const command = exec(
     '--listen',
     '--port',
@@ -125,7 +125,7 @@ t.test('the remedies of exec can be pasted', async (t) => {
     '--',
     'sh',
     '-c',
-    'echo "it\'s $JOBS"',
+    'echo "it\'s $QUEUE"',
   );
   const { code, stderr, stdout } = await run(command);
   t.strictSame([code, stdout], [1, '']);
