@@ -13,6 +13,7 @@ import type { Clients } from './clients.js';
 import { Outbox } from './outbox.js';
 import { OutputLimits } from './output-limits.js';
 import type { Client } from './state/client.js';
+import { isServerLink } from './state/memory.js';
 import { ReplyMode } from './state/options.js';
 import type { Transport } from './state/transport.js';
 
@@ -34,7 +35,10 @@ export class Replies {
     this.outbox = new Outbox(context.stats, {
       unsent: (client) => this.noteUnsent(client),
       failed: (client, error) => clients.closeAfterError(client, error),
-      pushed: (client) => this.releasePushes(client),
+      pushed: (client) => {
+        this.noteActive(client);
+        this.releasePushes(client);
+      },
     });
     clients.reply.onPartAdded = () => this.limitReply();
     clients.whenGone((client) => {
@@ -71,11 +75,17 @@ export class Replies {
   /** Sends the replies of the client that was served, or drops them when it is gone. */
   end(client: Client): void {
     const { transport } = client;
+    this.noteActive(client);
     if (client.closed) this.clients.reply.discard();
     else if (transport !== null && this.send(client, transport) && client.closing) {
       this.flushSockets();
       transport.end();
     }
+  }
+
+  /** Restarts a client's idle time. That of another server tells when it was last heard, so only input restarts it. @internal */
+  noteActive(client: Client): void {
+    if (!isServerLink(client)) client.stats.lastInteractionAtMs = this.context.steadyMs;
   }
 
   /** Makes `client` the served client while `work` runs, e.g. to answer a blocked client during another's request. */
@@ -212,6 +222,7 @@ export class Replies {
   private flushPushesTo(client: Client, transport: Transport): void {
     const { pushes } = client.output;
     const bytes = pushes.pendingBytes;
+    this.noteActive(client);
     client.stats.netOutputBytes += bytes;
     this.context.stats.netOutputBytes += bytes;
     pushes.flush(transport);

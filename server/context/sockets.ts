@@ -12,6 +12,9 @@ const MAX_PARTS = 512;
 /** Node's private object behind a socket. */
 interface SocketHandle {
   readonly fd?: number;
+  readonly writeQueueSize?: number;
+  /** The connection under TLS. */
+  readonly _parent?: SocketHandle;
   /** Makes the handle read into a given buffer. */
   useUserBuffer?(buffer: Buffer): void;
 }
@@ -29,6 +32,12 @@ export function handleOf(socket: net.Socket | net.Server): SocketHandle | null {
 /** The file descriptor of a socket; -1 if it is closed, or the runtime does not tell. */
 export function descriptorOf(socket: net.Socket | net.Server): number {
   return handleOf(socket)?.fd ?? -1;
+}
+
+/** The bytes of the running write that the system has not taken yet; 0 if the runtime does not tell. @internal */
+export function writeQueueBytesOf(socket: net.Socket): number {
+  const handle = handleOf(socket);
+  return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
 }
 
 /**

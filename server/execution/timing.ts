@@ -35,6 +35,9 @@ const CALL_THRESHOLDS = [
   'commandlog-reply-larger-than',
 ] as const;
 
+/** After a turn of this length, the clock is refreshed, so that the turn does not count as its client's idle time. */
+const LONG_TURN_USEC = 100_000;
+
 export class Timing {
   /** Whether a setting asks for the time of every call. */
   isExact = false;
@@ -53,6 +56,8 @@ export class Timing {
   private usedBytes = 0;
   /** How many of the next short calls are timed by themselves. */
   private singlesLeft = 0;
+  /** Whether the turn began during a slow script, for which the clock stands still. */
+  private wasBusy = false;
 
   constructor(context: ServerContext) {
     this.context = context;
@@ -70,6 +75,7 @@ export class Timing {
   beginTurn(atMs: number): void {
     this.restartAt(atMs);
     this.turnStartMs = atMs;
+    this.wasBusy = this.context.busy !== null;
     this.countBefore = this.context.stats.commandsProcessed;
     if (this.singlesLeft === 0) this.singlesLeft = 1;
   }
@@ -83,6 +89,7 @@ export class Timing {
     const { stats } = this.context;
     this.endBatch();
     const usec = (this.lastReadMs - this.turnStartMs) * 1000;
+    if (usec > LONG_TURN_USEC || this.wasBusy) this.context.refreshClock();
     stats.countTurn(usec, stats.commandsProcessed - this.countBefore);
   }
 

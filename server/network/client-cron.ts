@@ -67,7 +67,9 @@ export class ClientCron {
     const { input, output } = client;
     this.inputPeak.note(input.peakBytes, clock.elapsedMs());
     this.outputPeak.note(output.unsentBytes, clock.elapsedMs());
-    if (client.transport === null || this.closeIfIdle(client, nowMs)) return;
+    if (client.transport === null) return;
+    this.noteDownload(client);
+    if (this.closeIfIdle(client, nowMs)) return;
     if (output.softLimitSinceMs > 0) replies.limits.check(client, true);
     const idleMs = nowMs - client.stats.lastInteractionAtMs;
     if (input.bytes.length > 0) input.shrink(idleMs > IDLE_BEFORE_SHRINK_MS);
@@ -76,12 +78,21 @@ export class ClientCron {
     clients.noteMemory(client);
   }
 
+  /** Node reports no progress within a write, so this compares what is left of it. */
+  private noteDownload(client: Client): void {
+    const { output, stats, transport } = client;
+    const { unsentBytes } = output;
+    const mark = unsentBytes && unsentBytes + (transport?.writeQueueBytes ?? 0);
+    if (mark !== stats.backlogMark) this.replies.noteActive(client);
+    stats.backlogMark = mark;
+  }
+
   private closeIfIdle(client: Client, nowMs: number): boolean {
     const { config, log } = this.context;
     const { timeout } = config.values;
     if (timeout === 0 || !client.transport?.isSocket) return false;
     if (client.kind !== 'normal' || client.isMonitor) return false;
-    if (client.blocked || client.paused) return false;
+    if (client.blocked || client.paused || client.input.awaitsTurn) return false;
     if (client.slotSource !== null || client.isSlotTarget) return false;
     if (nowMs - client.stats.lastInteractionAtMs <= timeout * 1000) return false;
     log.verbose('Closing idle client');

@@ -11,7 +11,12 @@ import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
 import type { ReplyPart } from '../../protocol/reply-buffer.js';
 import type { Client } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
-import { descriptorOf, writeAtOnce, writePartsAtOnce } from '../context/sockets.js';
+import {
+  descriptorOf,
+  writeAtOnce,
+  writePartsAtOnce,
+  writeQueueBytesOf,
+} from '../context/sockets.js';
 
 /** Each write that waits in the stream takes heap, and holds on to its buffer. Beyond so many, short ones are joined. */
 const MAX_WAITING_WRITES = 64;
@@ -63,6 +68,11 @@ export class SocketTransport implements Transport {
 
   get unsentBytes(): number {
     return this.socket.writableLength + (this.joined?.used ?? 0);
+  }
+
+  /** @internal */
+  get writeQueueBytes(): number {
+    return writeQueueBytesOf(this.socket);
   }
 
   send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {

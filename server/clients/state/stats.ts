@@ -5,6 +5,8 @@ export class ClientStats {
   /** Both are on the scale of `steadyNow`. */
   readonly connectedAtMs: number;
   lastInteractionAtMs: number;
+  /** What waited to be sent at the last visit of `ClientCron`. It changes while a long reply is read. @internal */
+  backlogMark = 0;
   lastCommand: Command | null = null;
   commandsProcessed = 0;
   netInputBytes = 0;
