@@ -10,7 +10,8 @@
  * So while they are under way, iterations are kept short too, by letting clients wait for the next one.
  *
  * Node accepts one connection per iteration, and Valkey up to `max-new-connections-per-cycle`. So when connections
- * arrive while clients keep the server busy, the clients wait until an iteration accepts none, or for that many iterations.
+ * arrive while clients keep the server busy, each client has one turn until an iteration accepts none, or for that many
+ * iterations. It waits after its turn, with its socket unread, so its next requests take no memory of the server.
  *
  * Clients inside the process do not take turns: their callers wait until all is done.
  */
@@ -95,7 +96,6 @@ export class RoundRobin {
   }
 
   private get isRoundOver(): boolean {
-    if (this.acceptIterations > 0) return true;
     if (this.urgency === 0) return false;
     // CONFIG RESETSTAT lowers the sum.
     return Math.abs(this.context.stats.turnsUsec - this.roundStartUsec) * this.urgency > ROUND_USEC;
@@ -136,7 +136,8 @@ export class RoundRobin {
     // A primary has no query buffer limit, so stop reading while it is held. `PrimaryStream` resumes.
     if (client.isPrimary && client.paused && client.input.end > MAX_HELD_BYTES) return false;
     if (client.paused && this.parts.snapshotWait.stopsReading(client)) return false;
-    if (hasMore && this.isOver) this.postpone(client);
+    const yieldsToAccepts = this.acceptIterations > 0 && !client.mustObey && !client.isReplica;
+    if (hasMore ? this.isOver : yieldsToAccepts) this.postpone(client);
     this.readOnFor = hasMore ? client : null;
     return !client.input.awaitsTurn;
   }
@@ -164,6 +165,8 @@ export class RoundRobin {
       this.context.refreshClock();
       return this.schedule();
     }
+    // The next connection may be accepted before these clients are read again.
+    if (this.acceptIterations > 0 && this.waiting.length > 0) this.servedUsec = -Infinity;
     this.acceptIterations = 0;
     this.iterationsWaited = 0;
     this.roundStartUsec = this.context.stats.turnsUsec;

@@ -83,12 +83,12 @@ for (const [isSecure, skip] of [
   }
 }
 
-t.test('requests that wait for new connections take little memory', async (t) => {
+t.test('clients that wait for new connections take no memory', async (t) => {
   const { call, connect, served } = await startBusy(t, false, 10);
   const newcomers = Array.from({ length: NEWCOMERS }, () => connect());
   await Promise.all(newcomers.map((socket) => once(socket.end('PING\r\n'), 'data')));
   const sizes = [...(await call('CLIENT', 'LIST')).matchAll(/qbuf=(\d+) qbuf-free=(\d+)/g)];
-  t.equal(Math.max(...sizes.map(([, used, free]) => Number(used) + Number(free))), 256);
+  t.equal(Math.max(...sizes.map(([, used, free]) => Number(used) + Number(free))), 0);
   const before = [...served];
   await until(() => served.every((count, i) => count > before[i]));
 });
