@@ -140,8 +140,7 @@ export class BlockingFile implements SnapshotSink {
 export class BackgroundFile implements SnapshotTarget {
   /** Number of bytes that it was given. */
   size = 0;
-  /** @internal */
-  queuedBytes = 0;
+  private queuedBytes = 0;
   private readonly onFailure: (failure: FileFailure) => void;
   private readonly options: FileOptions;
   private readonly queue: Uint8Array[] = [];

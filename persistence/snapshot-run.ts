@@ -56,7 +56,7 @@ export class SnapshotRun {
   constructor(parts: RunParts) {
     this.parts = parts;
     this.snapshot = parts.snapshot;
-    this.snapshot.fail = (reason) => this.fail(reason);
+    this.snapshot.fail = (error) => this.fail(error);
     this.startMs = parts.clock.elapsedMs();
     this.untilMs = this.startMs;
     this.isSliceOver = () =>

@@ -14,7 +14,7 @@
  *
  * Frozen values and flushed tables occupy the arena, and evicting keys does not free them. When `maxmemory` is reached,
  * `releaseSome` therefore writes them even if the sink is full, as happens to a small entry that is about to change.
- * Each key is written once, so the sink never holds more than one copy of the data.
+ * Such bytes wait in `SnapshotOverflow`. Each key is written once, so that never holds more than one copy of the data.
  *
  * A snapshot knows how many keys it owes. If it has written another number from a table, or cannot encode an entry,
  * `step` throws before the end of the file is written, so that the result replaces nothing.
@@ -30,10 +30,10 @@ import type { KeyDict } from '../datatypes/store/slots/key-dict.js';
 import { copied } from '../protocol/bytes/byte-views.js';
 import { invariant } from '../protocol/invariant.js';
 import { BlockSet } from './block-set.js';
-import { FULL_BYTES } from './disk.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
+import { type OverflowRoom, SnapshotOverflow } from './snapshot-overflow.js';
 import { compressorOf, valueWriterOf } from './values/formats.js';
 import type { FrozenValue } from './values/frozen-value.js';
 
@@ -41,10 +41,8 @@ import type { FrozenValue } from './values/frozen-value.js';
 export interface SnapshotSink {
   /** Takes ownership of `bytes`. */
   write(bytes: Uint8Array): void;
-  /** Whether much is queued. The scan then pauses, but entries about to change are still written. */
+  /** Whether much is queued. A background snapshot then gives it nothing. */
   readonly isFull: boolean;
-  /** What it has been given and not passed on yet. @internal */
-  readonly queuedBytes?: number;
   /** Calls `task` once, as soon as the sink is no longer full. A sink without this is asked again and again. */
   whenReady?(task: () => void): void;
   /** A written buffer to reuse: allocating new ones makes V8 collect garbage more often. */
@@ -63,6 +61,8 @@ export interface SnapshotParts {
   readonly keyDelayUsec: () => number;
   /** The hash slots whose keys are written. Default: all. */
   readonly slots?: SlotSet;
+  /** Default: unlimited memory. @internal */
+  readonly room?: OverflowRoom;
 }
 
 /** Some hash slots. */
@@ -123,8 +123,7 @@ export class Snapshot implements SnapshotGuard {
   /** Pause before the next step, in ms. */
   pauseMs = 0;
   /** Its `SnapshotRun` sets this. @internal */
-  fail: (reason: string) => void = () => {};
-  private handedOverBytes = 0;
+  fail: (error: unknown) => void = () => {};
   /** For how many of `keysDone` there was a pause. */
   private keysDelayed = 0;
 
@@ -140,6 +139,7 @@ export class Snapshot implements SnapshotGuard {
   /** Encodes entries that must be written while a large value is only partly written. */
   private readonly sideEncoder: SnapshotEncoder;
   private readonly headEncoder: RdbEncoder;
+  private readonly overflow: SnapshotOverflow;
   private readonly largeValues: LargeValue[] = [];
   private current: LargeValue | null = null;
   /**
@@ -163,6 +163,7 @@ export class Snapshot implements SnapshotGuard {
     const { keyspace, sink, facts, checksum } = parts;
     this.keyspace = keyspace;
     this.sink = sink;
+    this.overflow = new SnapshotOverflow(keyspace.arena.pool, parts.room);
     this.marked = new BlockSet(keyspace.arena);
     this.keyDelayUsec = parts.keyDelayUsec;
     this.slots = parts.slots ?? null;
@@ -244,7 +245,8 @@ export class Snapshot implements SnapshotGuard {
       if (this.isInBackground && this.sink.isFull) return false;
       this.delayKeys();
       if (this.pauseMs >= MIN_PAUSE_MS) return false;
-      if (this.frozenCount > 0) this.continueLargeValue();
+      if (this.overflow.isReady) this.deliver(this.overflow.take(this.emptyChunk()));
+      else if (this.frozenCount > 0) this.continueLargeValue();
       else if (this.tableIndex < this.tables.length)
         this.walk(this.tables[this.tableIndex] as TableWalk);
       else if (!this.encoder.continueTail?.()) this.end();
@@ -281,12 +283,18 @@ export class Snapshot implements SnapshotGuard {
 
   /** @internal */
   get overflowBytes(): number {
-    return Math.max(0, (this.sink.queuedBytes ?? 0) + this.sideEncoder.out.size - FULL_BYTES);
+    return this.overflow.bytes;
   }
 
   /** @internal */
-  get deliveredBytes(): number {
-    return this.handedOverBytes - (this.sink.queuedBytes ?? 0);
+  fitOverflow(): void {
+    try {
+      if (this.failure === null) this.overflow.fit();
+    } catch (error) {
+      this.failure = { error };
+    }
+    // No `step` runs while the sink is stalled.
+    if (this.failure !== null) this.fail(this.failure.error);
   }
 
   /** An error fails the snapshot, as in `beforeChange`. */
@@ -311,10 +319,10 @@ export class Snapshot implements SnapshotGuard {
   }
 
   /** An error fails the snapshot, as in `beforeChange`. */
-  releaseSome(): boolean {
+  releaseSome(includesHuge = false): boolean {
     if (this.failure !== null) return false;
     try {
-      if (this.frozenCount > this.hugeKeys.size) this.continueLargeValue();
+      if (this.frozenCount > (includesHuge ? 0 : this.hugeKeys.size)) this.continueLargeValue();
       else if (!this.releaseFlushedKeys()) return false;
       if (this.out.size >= CHUNK_BYTES) this.handOver();
     } catch (error) {
@@ -367,11 +375,19 @@ export class Snapshot implements SnapshotGuard {
     this.keysDone++;
     const waiting = this.isInBackground ? this.freeze(database, ref) : null;
     if (waiting !== null) this.largeValues.push(waiting);
-    else if (this.current !== null) this.sideEncoder.entry(database, ref);
-    else {
+    else if (this.current !== null) {
+      this.sideEncoder.entry(database, ref);
+      if (this.sideEncoder.out.size >= CHUNK_BYTES) this.putAside();
+    } else {
       this.encoder.entry(database, ref);
       if (this.out.size >= CHUNK_BYTES) this.handOver();
     }
+  }
+
+  private putAside(): void {
+    const { out } = this.sideEncoder;
+    this.overflow.add(out.finish(), true);
+    out.rewind();
   }
 
   /** Freezes the entry if its value is large; otherwise returns null. */
@@ -430,8 +446,11 @@ export class Snapshot implements SnapshotGuard {
     current.value.release();
     this.hugeKeys.delete(current.hash);
     this.current = null;
-    const { sideEncoder } = this;
-    if (sideEncoder.out.size === 0) return;
+    const { overflow, sideEncoder } = this;
+    if (overflow.hasAside) {
+      this.handOver();
+      overflow.joinAside();
+    } else if (sideEncoder.out.size === 0) return;
     this.out.raw(sideEncoder.out.finish());
     sideEncoder.out.rewind();
     sideEncoder.deselectDatabase();
@@ -443,9 +462,10 @@ export class Snapshot implements SnapshotGuard {
       const counts = `${written} keys of database ${database}, not ${owed}`;
       invariant(written === owed, `a snapshot has every key (it has ${counts})`);
     }
-    invariant(this.sideEncoder.out.size === 0, 'a snapshot ends after its postponed entries');
+    const postponedBytes = this.sideEncoder.out.size + this.overflow.bytes;
+    invariant(postponedBytes === 0, 'a snapshot ends after its postponed entries');
     this.encoder.end();
-    this.handOver(NOTHING);
+    this.deliver(this.out.takeAll(NOTHING));
     if (this.isRdb) this.writeChecksum();
     this.cleanUp();
   }
@@ -456,12 +476,18 @@ export class Snapshot implements SnapshotGuard {
     this.sink.write(footer);
   }
 
-  /** Gives the sink what was written. @param next - The buffer for what follows. */
-  private handOver(next?: Uint8Array): void {
+  /** Gives what was written to the sink, or to the overflow if it must wait. */
+  private handOver(): void {
+    const { out, overflow } = this;
+    if (overflow.isReady || (this.isInBackground && this.sink.isFull)) {
+      overflow.add(out.finish());
+      out.rewind();
+    } else this.deliver(out.takeAll(this.emptyChunk()));
+  }
+
+  private deliver(bytes: Uint8Array): void {
     if (this.failure !== null) throw this.failure.error;
-    const bytes = this.out.takeAll(next ?? this.emptyChunk());
     this.crc?.update(bytes);
-    this.handedOverBytes += bytes.length;
     this.sink.write(bytes);
   }
 
@@ -472,6 +498,7 @@ export class Snapshot implements SnapshotGuard {
   private cleanUp(): void {
     const { keyspace } = this;
     this.done = true;
+    this.overflow.close();
     // The owner may keep this object for its statistics.
     this.marked = new BlockSet(keyspace.arena);
     if (keyspace.snapshot === this) keyspace.snapshot = null;

@@ -4,6 +4,7 @@
  */
 import { openSlotsText, readOpenSlots } from '../cluster/format/open-slots.js';
 import type { FileMetadata, ImportedSlots } from '../persistence/rdb-encoder.js';
+import type { OverflowRoom } from '../persistence/snapshot-overflow.js';
 import { StartRefused } from './context/failures.js';
 import type {
   DatasetExtras,
@@ -106,6 +107,11 @@ export class ServerLifecycle implements Lifecycle {
     );
     replies.writeSockets();
     clientEviction.check();
+  }
+
+  /** @internal */
+  snapshotBegins(): OverflowRoom {
+    return this.server.snapshotWait.begin();
   }
 
   snapshotFullness(): number {

@@ -9,10 +9,8 @@ import type { Database } from './database.js';
 export interface SnapshotGuard {
   /** How much waits for the receiver beyond a full queue, because keys were about to change. @internal */
   readonly overflowBytes: number;
-  /** How much the receiver has taken. @internal */
-  readonly deliveredBytes: number;
-  /** Ends it as after an error of its receiver. @internal */
-  fail(reason: string): void;
+  /** Keeps those bytes within their room, which may have shrunk. Ends the snapshot if that is impossible. @internal */
+  fitOverflow(): void;
   /** The entry or its value is about to change or to be removed. May be called several times for one change. */
   beforeChange(database: Database, ref: Ref): void;
   /**
@@ -31,6 +29,8 @@ export interface SnapshotGuard {
   /**
    * Writes a part of the data that the snapshot keeps in the arena, so that its memory can be freed. Returns false if
    * there is no such data.
+   *
+   * @param includesHuge - Whether to write a huge value too, although it may still share most of its memory with its key.
    */
-  releaseSome(): boolean;
+  releaseSome(includesHuge?: boolean): boolean;
 }

@@ -26,6 +26,13 @@ export class HeldClients {
     this.held.add(client);
   }
 
+  /** Resumes a client if it is held here. @internal */
+  releaseOne(client: Client): void {
+    if (!this.held.delete(client)) return;
+    client.paused = false;
+    this.clients.toResume.add([client]);
+  }
+
   /** Resumes all held clients. */
   release(): void {
     const released = [...this.held];

@@ -1,6 +1,6 @@
 /**
  * Pauses: for some time all requests are held, or only those that may write. CLIENT PAUSE begins one, as do SHUTDOWN
- * and FAILOVER, which wait for replicas, and MIGRATE, which waits for another server.
+ * and FAILOVER, which wait for replicas, MIGRATE, which waits for another server, and a snapshot that lags.
  *
  * Meanwhile the server deletes no keys of its own accord: expired keys are hidden, and nothing is evicted.
  */
@@ -16,7 +16,14 @@ import { type Client, INTERNAL_CLIENT_ID } from './state/client.js';
 export type PauseScope = 'write' | 'all';
 
 /** Why requests are held. Each purpose has its own pause, and ends only that. */
-export type PausePurpose = 'client' | 'shutdown' | 'failover' | 'migrate' | 'slots' | 'lookup';
+export type PausePurpose =
+  | 'client'
+  | 'shutdown'
+  | 'failover'
+  | 'migrate'
+  | 'slots'
+  | 'lookup'
+  | 'snapshot';
 
 interface OnePause {
   readonly scope: PauseScope;
@@ -114,7 +121,9 @@ export class ClientPause {
       if (before !== null) this.context.lifecycle.pauseChanged(false);
     } else this.startTimer();
     // Clients that the new scope covers are held again.
-    if (before !== this.scope && before !== null && this.scope !== 'all') this.held.release();
+    const holdsNobody = this.pauses.size === 1 && this.pauses.has('snapshot');
+    if ((before !== this.scope || holdsNobody) && before !== null && this.scope !== 'all')
+      this.held.release();
     for (const listener of this.onChange) listener();
   }
 
@@ -134,8 +143,11 @@ export class ClientPause {
    * snapshot: transactions, scripts, and commands that administer the server.
    */
   private holdsDuringWritePause(client: Client, entry: CommandEntry, request: Request): boolean {
+    // `SnapshotWait` holds the writers of its own pause.
+    const count = this.pauses.size - (this.pauses.has('snapshot') ? 1 : 0);
+    if (count === 0) return false;
     if (demandsOf(client, entry, request).mayReplicate) {
-      const isForSlots = this.pauses.size === 1 && this.pauses.has('slots');
+      const isForSlots = count === 1 && this.pauses.has('slots');
       return !isForSlots || this.parts.slotMigrations?.mustWait(client, entry, request) === true;
     }
     if (!this.pauses.has('migrate')) return false;

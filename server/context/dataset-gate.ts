@@ -129,11 +129,11 @@ export class DatasetGate {
 
   /** Begins the snapshot of the admitted job, or the final save. It is written in slices. */
   snapshot(parts: SnapshotParts, events: RunEvents): SnapshotRun {
-    const { clock, keyspace, stats } = this.context;
+    const { clock, keyspace, lifecycle, stats } = this.context;
     this.require(this.isSavable, 'take a snapshot');
     return new SnapshotRun({
       ...events,
-      snapshot: new Snapshot(parts, true),
+      snapshot: new Snapshot({ ...parts, room: lifecycle.snapshotBegins() }, true),
       clock,
       schedule: (delayMs, task) => keyspace.schedule(delayMs, task),
       commandsRun: () => stats.commandsProcessed,

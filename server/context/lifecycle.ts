@@ -1,5 +1,6 @@
 /** The events at which several parts of a server act in a fixed order. `server/lifecycle.ts` has the sequences. */
 import type { FileMetadata, ImportedSlots } from '../../persistence/rdb-encoder.js';
+import type { OverflowRoom } from '../../persistence/snapshot-overflow.js';
 import type { ShutdownOption } from '../config/parameters/composite.js';
 
 export type ShutdownOptions = ReadonlySet<ShutdownOption>;
@@ -24,6 +25,8 @@ export interface Lifecycle {
   beforeReply(): boolean;
   /** Sends the output of an iteration of the event loop. */
   beforeSleep(): void;
+  /** A snapshot begins in the background. Returns the room for what its receiver cannot take yet. @internal */
+  snapshotBegins(): OverflowRoom;
   /** The greatest share of its output limit that a receiver of the running snapshot has used up; 0 without any. */
   snapshotFullness(): number;
   /** A timer's work is due. */

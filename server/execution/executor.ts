@@ -81,7 +81,7 @@ export interface ExecutorParts {
   readonly access: Pick<Access, 'isLimited' | 'allowsAtOnce' | 'refuseQueued'>;
   readonly maxmemory: Pick<Maxmemory, 'hasRoomFor'>;
   /** @internal */
-  readonly snapshotWait: Pick<SnapshotWait, 'holds'>;
+  readonly snapshotWait: Pick<SnapshotWait, 'holds' | 'reclaim'>;
   readonly pause: Pick<ClientPause, 'scope' | 'held' | 'holds'>;
   readonly expiryPolicy: Pick<ExpiryPolicy, 'varies' | 'choose'>;
   readonly watchedKeys: Pick<WatchedKeys, 'endTransaction'>;
@@ -299,6 +299,7 @@ export class Executor implements CommandRunner {
         queuedCall.request = request;
         queuedCall.entry = entry;
         queuedCall.db = client.db;
+        this.parts.snapshotWait.reclaim();
         this.run(queuedCall, entry);
         if (this.suspended.isSuspending) return this.suspended.addRest(queue);
         this.context.requestCopies.release(request);
@@ -311,6 +312,7 @@ export class Executor implements CommandRunner {
   /** Runs a command that a script calls. Its reply goes to a writer of the script. */
   runInner(call: ClientCall, entry: CommandEntry): void {
     const { attributedErrors } = this;
+    this.parts.snapshotWait.reclaim();
     this.run(call, entry, true);
     this.attributedErrors = attributedErrors;
   }

@@ -10,6 +10,7 @@ const PAUSE_REASONS: Readonly<Record<PausePurpose, string>> = {
   migrate: 'migrate_in_progress',
   lookup: 'dns_lookup_in_progress',
   slots: 'slot_migration_in_progress',
+  snapshot: 'snapshot_in_progress',
 };
 
 export const CLIENTS: InfoSection = {
@@ -29,7 +30,7 @@ cluster_connections:${2 * otherNodes}\r
 maxclients:${server.context.config.values.maxclients}\r
 client_recent_max_input_buffer:${clientCron.inputPeak.at(nowMs)}\r
 client_recent_max_output_buffer:${clientCron.outputPeak.at(nowMs)}\r
-blocked_clients:${blockedClients.count + pause.held.size + shutdown.clientCount}\r
+blocked_clients:${blockedClients.count + pause.held.size + server.snapshotWait.held.size + shutdown.clientCount}\r
 tracking_clients:${server.tracking.clientCount}\r
 pubsub_clients:${server.pubsub.clientCount}\r
 watching_clients:${watchedKeys.clientCount}\r

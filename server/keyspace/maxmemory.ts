@@ -194,7 +194,7 @@ export class Maxmemory {
       this.replies.flush();
       exceeded = this.isExceeded();
     }
-    if (!exceeded || this.suspended) this.backlogBytes = 0;
+    if (!exceeded) this.backlogBytes = 0;
     if (!exceeded && !this.overLimit.isExceeded) {
       this.outOfMemory = false;
       return true;

@@ -351,7 +351,9 @@ export class Connections {
   }
 
   private failed(client: Client, reason: string): void {
-    if (!client.closed) this.context.log.verbose(`Reading from client: ${reason}`);
+    if (client.closed) return;
+    this.context.log.verbose(`Reading from client: ${reason}`);
+    this.parts.turns.roundRobin.finish(client);
   }
 
   private forget(client: Client): void {

@@ -38,7 +38,7 @@ const MAX_HELD_BYTES = 16 * 1024 * 1024;
 export interface RoundRobinParts {
   readonly replies: Replies;
   /** @internal */
-  readonly snapshotWait: Pick<SnapshotWait, 'stopsReading'>;
+  readonly snapshotWait: Pick<SnapshotWait, 'letGo' | 'stopsReading'>;
   readonly executor: { readonly timing: Pick<Timing, 'lastReadMs'> };
 }
 
@@ -190,9 +190,10 @@ export class RoundRobin {
   }
 
   /**
-   * The client has half-closed: its last requests run now, and their replies are sent before Node closes the socket.
+   * The client sends no more: its last requests run now, and their replies are sent before Node closes the socket.
    */
   finish(client: Client): void {
+    this.parts.snapshotWait.letGo(client);
     while (client.input.awaitsTurn && !client.closed) this.runNextTurn(client);
     this.parts.replies.tryToFlush();
   }

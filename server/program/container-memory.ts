@@ -2,6 +2,7 @@
 import { formatBytesHuman } from '../../protocol/bytes/memory-sizes.js';
 import { limitWatcher } from '../config/parameters/cgroup.js';
 import { nodeCount, percentageIn, shareOf } from '../config/parameters/memory-share.js';
+import { PAGES_FACTOR } from '../keyspace/snapshot-wait.js';
 import type { Server } from '../server.js';
 
 const MIB = 1024 * 1024;
@@ -10,8 +11,6 @@ const SHARED_BYTES = 56 * MIB;
 /** A server under load on the newest Node, with the log's thread; and an I/O thread, or the supervisor of `--shards`. */
 const SERVER_BYTES = 62 * MIB;
 const HELPER_BYTES = 20 * MIB;
-/** The arena's pages take this multiple of `maxmemory`. */
-const PAGES_FACTOR = 1.1;
 const CHECK_PERIOD_MS = 2000;
 
 /** Call it before data is loaded. */
@@ -51,10 +50,13 @@ function adjust({ context, memoryUsage, snapshotWait }: Server): void {
   const rest = share - shared - SERVER_BYTES - (ioThreads - 1) * HELPER_BYTES;
   // A quarter is for unused pages, buffers and a snapshot's queue, up to the size at which they stop growing anyway.
   const most = Math.floor((rest - Math.min(rest / 4, 128 * MIB)) / PAGES_FACTOR / MIB) * MIB;
-  const reserve = Math.max(share / 64, (rest - (wanted || most) * PAGES_FACTOR) / 3);
+  const reserveAt = (bytes: number): number =>
+    Math.max(share / 64, (rest - bytes * PAGES_FACTOR) / 3);
   [arena.pool.reserveBytes, snapshotWait.fittingBytes] = limit
-    ? [reserve, most]
+    ? [reserveAt(wanted || most), most]
     : [Infinity, Infinity];
+  // Lowering `maxmemory` frees no page by itself, so it must not give the queue more room.
+  snapshotWait.reserveBytes = reserveAt(most);
   if (limit === 0) return;
   const advice = adviceFor(most / MIB, nodes);
   if (wanted === 0) log.notice(`No maxmemory keeps the data within ${all}. ${advice}`);

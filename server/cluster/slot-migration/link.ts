@@ -66,11 +66,6 @@ export class ExportLink implements SnapshotSink {
     return this.socket.writableNeedDrain;
   }
 
-  /** @internal */
-  get queuedBytes(): number {
-    return this.unsentSnapshotBytes;
-  }
-
   whenReady(task: () => void): void {
     this.socket.once('drain', task);
   }

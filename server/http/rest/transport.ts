@@ -52,7 +52,10 @@ export abstract class RestTransport extends ProcessTransport {
     this.client = server.clients.connect(this);
     server.authentication.logIn(this.client, user);
     // A blocking command or a subscription ends when its caller goes.
-    response.once('close', () => server.clients.forget(this.client));
+    response.once('close', () => {
+      if (!this.client.closed) server.turns.roundRobin.finish(this.client);
+      server.clients.forget(this.client);
+    });
   }
 
   get isWithdrawn(): boolean {

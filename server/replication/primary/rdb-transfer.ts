@@ -85,15 +85,7 @@ export class DisklessTarget implements SnapshotTarget {
   }
 
   get isFull(): boolean {
-    return this.queuedBytes >= FULL_BYTES;
-  }
-
-  /** For the slowest replica. @internal */
-  get queuedBytes(): number {
-    return this.transfers.reduce(
-      (most, one) => Math.max(most, one.isOpen ? one.unsentBytes : 0),
-      0,
-    );
+    return this.transfers.some((one) => one.isOpen && one.unsentBytes >= FULL_BYTES);
   }
 
   whenReady(task: () => void): void {

@@ -129,7 +129,7 @@ function startExecutor(t: Test) {
     access: { isLimited: () => false, allowsAtOnce: () => true, refuseQueued: () => null },
     maxmemory: { hasRoomFor: () => true },
     pause: { scope: null, held: new HeldClients(clients), holds: () => false },
-    snapshotWait: { holds: () => false },
+    snapshotWait: { holds: () => false, reclaim: () => {} },
     expiryPolicy: { varies: false, choose() {} },
     watchedKeys: new WatchedKeys(context, clients),
     monitors: { count: 0, feed() {} },

@@ -191,49 +191,60 @@ for (const threads of ['1', '2']) {
       writeFileSync(stalled, '');
       await send('BGSAVE');
       const written = write('new');
-      await untilReply(() => send('CLIENT LIST'), /flags=b/);
-      for (let i = 0; i < 1000; i++) await send('PING');
-      t.ok((await info('current_cow_size')) < 16 * MIB);
-      t.ok((await info('mem_clients_normal')) < 8 * MIB);
-      if (threads === '1') await program.says('Cannot save the DB: writers have waited 5 seconds');
-      else rmSync(stalled);
+      await untilReply(() => send('INFO'), /paused_reason:snapshot_in_progress/);
+      // On a slow machine, the wait may end meanwhile.
+      for (let i = 0; i < 300; i++) {
+        const text = await send('INFO');
+        if (!text.includes('snapshot_in_progress')) break;
+        const field = (name: string) => Number(new RegExp(`\n${name}:(\\d+)`).exec(text)[1]);
+        if (field('current_cow_size') > 16 * MIB || field('mem_clients_normal') > 8 * MIB)
+          t.fail(text);
+      }
+      if (threads === '1') await written;
+      rmSync(stalled);
       t.strictSame(new Set((await written).map(String)), new Set(['+OK\r\n']));
       await until(async () => (await info('rdb_bgsave_in_progress')) === 0);
-      t.match(await send('INFO'), `rdb_last_bgsave_status:${threads === '1' ? 'err' : 'ok'}`);
+      t.match(await send('INFO'), 'rdb_last_bgsave_status:ok');
     },
   );
 }
 
-t.test('a stalled target holds writers, and then fails the migration', IN_CONTAINER, async (t) => {
-  const node = async (limitMib: number, ...args: string[]) => {
-    const busPort = await freePort();
-    const cluster = ['--cluster-enabled', 'yes', '--cluster-port', `${busPort}`];
-    return { busPort, ...(await start(t, limitMib, [...cluster, ...args])) };
-  };
-  const source = await node(128, '--rdb-key-save-delay', '100000');
-  const target = await node(1024);
-  await source.send('CLUSTER ADDSLOTSRANGE 0 16383');
-  await source.send(`CLUSTER MEET 127.0.0.1 ${target.port} ${target.busPort}`);
-  for (const { send } of [source, target]) await untilReply(() => send('CLUSTER INFO'), /state:ok/);
-  const [, id] = (await target.send('CLUSTER MYID')).split('\r\n');
-  await untilReply(() => source.send('CLUSTER NODES'), new RegExp(id));
-  const writer = closing(t, await connect(source.port));
-  const write = (value) =>
-    writer.pipeline(Array.from({ length: 2000 }, (_, i) => ['SET', `${i}`, value]));
-  await write(randomBytes(20_000));
-  const migrations = () => source.send('CLUSTER GETSLOTMIGRATIONS');
-  t.equal(await source.send(`CLUSTER MIGRATESLOTS SLOTSRANGE 0 16383 NODE ${id}`), '+OK\r\n');
-  await untilReply(migrations, /snapshotting/);
-  target.program.process.kill('SIGSTOP');
-  const written = write('new');
-  await untilReply(() => source.send('CLIENT LIST'), /flags=b/);
-  t.strictSame(new Set((await written).map(String)), new Set(['+OK\r\n']));
-  t.match(await migrations(), /failed/);
-  t.match(source.program.stdout(), 'writers have waited 5 seconds');
-  t.equal(await source.send('GET 1999'), '$3\r\nnew\r\n');
-  target.program.process.kill('SIGCONT');
-  await untilReply(() => target.send('DBSIZE'), /^:0\r/);
-});
+t.test(
+  'a stalled target holds writers for a while, and still gets its slots',
+  IN_CONTAINER,
+  async (t) => {
+    const node = async (limitMib: number, ...args: string[]) => {
+      const busPort = await freePort();
+      const cluster = ['--cluster-enabled', 'yes', '--cluster-port', `${busPort}`];
+      return { busPort, ...(await start(t, limitMib, [...cluster, ...args])) };
+    };
+    const source = await node(128, '--rdb-key-save-delay', '100000');
+    const target = await node(1024);
+    await source.send('CLUSTER ADDSLOTSRANGE 0 16383');
+    await source.send(`CLUSTER MEET 127.0.0.1 ${target.port} ${target.busPort}`);
+    for (const { send } of [source, target])
+      await untilReply(() => send('CLUSTER INFO'), /state:ok/);
+    const [, id] = (await target.send('CLUSTER MYID')).split('\r\n');
+    await untilReply(() => source.send('CLUSTER NODES'), new RegExp(id));
+    const writer = closing(t, await connect(source.port));
+    const write = (value) =>
+      writer.pipeline(Array.from({ length: 2000 }, (_, i) => ['SET', `${i}`, value]));
+    await write(randomBytes(20_000));
+    const migrations = () => source.send('CLUSTER GETSLOTMIGRATIONS');
+    t.equal(await source.send(`CLUSTER MIGRATESLOTS SLOTSRANGE 0 16383 NODE ${id}`), '+OK\r\n');
+    await untilReply(migrations, /snapshotting/);
+    target.program.process.kill('SIGSTOP');
+    const written = write('new');
+    await untilReply(() => source.send('CLIENT LIST'), /flags=b/);
+    t.strictSame(new Set((await written).map(String)), new Set(['+OK\r\n']));
+    t.match(source.program.stdout(), 'Writes have waited 5 seconds');
+    await source.send('CONFIG SET rdb-key-save-delay 0');
+    target.program.process.kill('SIGCONT');
+    await untilReply(migrations, /success/);
+    t.equal(await target.send('GET 1999'), '$3\r\nnew\r\n');
+    t.equal(await target.send('DBSIZE'), ':2000\r\n');
+  },
+);
 
 const MEASURES = { skip: IN_CONTAINER.skip || FULL_RUN_ONLY.skip };
 
