@@ -46,6 +46,8 @@ export interface Effects {
   readonly hasListeners: boolean;
   /** Whether there are replicas or an append-only file. If not, `propagateAs` need not be called. */
   readonly propagates: boolean;
+  /** Set it to propagate the keys that the command writes, if a replay could give another result. @internal */
+  propagatesResults: boolean;
   /** Reports a changed key to WATCH and client-side caching, and adds `changes` to the dirty counter. */
   changed(database: Database, key: Uint8Array, changes: number): void;
   /** Like `changed`, if only the expire time of the key, or of its fields, has changed. @internal */

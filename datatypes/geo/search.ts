@@ -200,4 +200,6 @@ function storeFound(
     into.buildTree();
   });
   storeSortedSet(call, storeAt, result, event, chosen.length);
+  // Valkey rounds some distances differently, chooses other members among equal ones, and misses some near the poles.
+  call.effects.propagatesResults = true;
 }

@@ -23,8 +23,9 @@ import {
   reportRetimed,
   type SetterForm,
 } from '../keys/expiry.js';
+import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
-import { findFields, readFieldCount, requireFieldsAt } from './fields-argument.js';
+import { findFields, isNamedFields, readFieldCount, requireFieldsAt } from './fields-argument.js';
 import { type HashValue, writeHash } from './value.js';
 
 /** The replies for a field. */
@@ -207,6 +208,23 @@ export function propagateFields(call: Call, words: readonly Word[], fields: Argu
   if (fields.length === 0) return call.effects.propagateNothing();
   if (!call.effects.propagates) return;
   call.effects.propagateAs(fields.wordsAfter(words, call));
+}
+
+/** Propagates the value and the expire time of the field in argument `i`. */
+export function propagateValue(
+  call: Call,
+  i: number,
+  value: Word,
+  expireTime: FieldExpireTime,
+): void {
+  const { effects } = call;
+  if (!effects.propagates) return;
+  const [key, field] = [call.bytes(1), call.bytes(i)];
+  if (expireTime === NEVER) return effects.propagateAs(['HSET', key, field, value]);
+  const timed = [String(expireTime), 'FIELDS', '1', field];
+  if (!isNamedFields(key)) return effects.propagateAs(['HSETEX', key, 'PXAT', ...timed, value]);
+  effects.propagateAs(['HSET', key, field, value]);
+  effects.propagateAs(['HPEXPIREAT', key, ...timed]);
 }
 
 const hpersist = command(

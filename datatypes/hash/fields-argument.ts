@@ -1,4 +1,5 @@
 /** Reads `FIELDS numfields field...`, an argument that many hash commands share. */
+import { equalsIgnoreCase } from '../../protocol/bytes/bytes.js';
 import { BAD_NUMFIELDS } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -8,6 +9,11 @@ import type { Call } from '../command/call.js';
 export function findFields(call: Call, from: number): number {
   for (let i = from; i < call.argc - 1; i++) if (call.is(i, 'fields')) return i;
   throw BAD_NUMFIELDS;
+}
+
+/** Valkey 9.1.0 to 9.1.2 mistake such a key for the option of HSETEX, also as replicas and in an AOF. */
+export function isNamedFields(key: Uint8Array): boolean {
+  return equalsIgnoreCase(key, 0, key.length, 'fields');
 }
 
 /** @throws {Refusal} SYNTAX_ERROR unless argument `i` is FIELDS. */

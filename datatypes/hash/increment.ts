@@ -19,6 +19,7 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NumberText } from '../command/number-text.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
+import { propagateValue } from './expiry.js';
 import { type HashValue, KEEP_TTL, writeHash } from './value.js';
 
 /** Sets the field in argument 2, last looked up by `hash.find`, to `digits`. Returns its expire time, which stays. */
@@ -32,19 +33,6 @@ function putNumber(call: Call, hash: HashValue, digits: string, event: string): 
   hash.notifyOverwritten(call, 1);
   call.changed(1, EventClass.hash, event);
   return expireTime;
-}
-
-/** Propagates the field's new value: a replica may add with another precision, or to a field that has expired since. */
-function propagateValue(call: Call, digits: string, expireTime: FieldExpireTime): void {
-  const { effects } = call;
-  if (!effects.propagates) return;
-  const key = call.bytes(1);
-  const field = call.bytes(2);
-  if (expireTime === NEVER) effects.propagateAs(['HSET', key, field, digits]);
-  else {
-    const request = ['HSETEX', key, 'PXAT', String(expireTime), 'FIELDS', '1', field, digits];
-    effects.propagateAs(request);
-  }
 }
 
 /**
@@ -88,7 +76,7 @@ const hincrby = command(
     // A field may expire sooner or later on a replica, which then must not add to another value.
     const mayDiffer = hash.isVolatile;
     const expireTime = putNumber(call, hash, digits, 'hincrby');
-    if (mayDiffer) propagateValue(call, digits, expireTime);
+    if (mayDiffer) propagateValue(call, 2, digits, expireTime);
     call.reply.integer(sum);
   },
   FAST_PATH,
@@ -125,7 +113,8 @@ const hincrbyfloat = command(
       throw parseLongDouble(bytes, start, end) === null ? HASH_NOT_A_FLOAT : NOT_FINITE;
     }
     const expireTime = putNumber(call, hash, digits, 'hincrbyfloat');
-    propagateValue(call, digits, expireTime);
+    // A replica may add with another precision.
+    propagateValue(call, 2, digits, expireTime);
     call.reply.latin1(digits);
   },
   FAST_PATH,

@@ -9,8 +9,8 @@ import { reportRetimed } from '../keys/expiry.js';
 import { NONE } from '../store/arena.js';
 import type { FieldExpireTime } from '../store/encodings/field-table.js';
 import { NEVER } from '../store/entry.js';
-import { listForFound, propagateFields, reportExpired } from './expiry.js';
-import { findFields, readFieldCount, requireFieldsAt } from './fields-argument.js';
+import { listForFound, propagateFields, propagateValue, reportExpired } from './expiry.js';
+import { findFields, isNamedFields, readFieldCount, requireFieldsAt } from './fields-argument.js';
 import { type HashValue, KEEP_TTL, readHash, replyValue, writeHash } from './value.js';
 
 const HSETEX_OPTIONS =
@@ -139,6 +139,7 @@ function setAll(call: Call, request: ExpiryRequest): void {
   call.changed(1, EventClass.hash, 'hset', count);
   if (expireTime !== NEVER) effects.notify(call.db, EventClass.hash, 'hexpire', call.bytes(1));
   if (!effects.propagates) return;
+  if (isNamedFields(call.bytes(1))) return propagateEach(call, request);
   if (atMs === KEEP_TTL && expired.length > 0) {
     // With KEEPTTL, a replica that still has the expired field would keep its old expire time.
     // HDEL of all fields would also delete the key, and with it the key's TTL.
@@ -148,6 +149,15 @@ function setAll(call: Call, request: ExpiryRequest): void {
     effects.propagateBefore(call.db, expired.wordsAfter(head, call));
   }
   if ((given & (CONDITIONS | EXPIRY_OPTIONS)) !== 0) propagateSet(call, request);
+}
+
+/** Propagates HSETEX field by field. */
+function propagateEach(call: Call, { first, expireTime }: ExpiryRequest): void {
+  const hash = writeHash(call, 1);
+  for (let i = first; i < call.argc; i += 2) {
+    const isLive = hash.find(call.buffer, call.start(i), call.end(i));
+    propagateValue(call, i, call.bytes(i + 1), isLive ? hash.foundExpireTime : expireTime);
+  }
 }
 
 /** Propagates HSETEX without its conditions, which held here, and with PXAT as its expiry. */

@@ -7,7 +7,7 @@
 
 import { fewNumbers } from '../../protocol/bytes/byte-views.js';
 import { commonPrefixLength, compareBytes } from '../../protocol/bytes/compare.js';
-import { parseDouble } from '../../protocol/bytes/doubles.js';
+import { isHexadecimal, parseDouble } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
 import {
   SORT_BY_DENIED,
@@ -275,7 +275,7 @@ function firstOf(call: Call, elements: ByteStrings, options: SortOptions, count:
 function firstByNumbers(
   call: Call,
   elements: ByteStrings,
-  { by, descending }: SortOptions,
+  { by, descending, storeAt }: SortOptions,
   count: number,
 ): Uint32Array {
   const lookup = new PatternLookup(call);
@@ -283,7 +283,13 @@ function firstByNumbers(
   const { bytes } = elements;
   const sign = descending ? -1 : 1;
   const endsAtZero = !call.speaksRedis || call.mustObey || call.predates({ redisSince: '8.8.0' });
-  const parse = endsAtZero ? numberOf : parseDouble;
+  const read = endsAtZero ? numberOf : parseDouble;
+  const readToStore: typeof read = (text, start, end) => {
+    // Valkey 9.1.0 to 9.1.2 reject hexadecimal numbers, also as replicas.
+    if (isHexadecimal(text, start, end)) call.effects.propagatesResults = true;
+    return read(text, start, end);
+  };
+  const parse = storeAt > 0 ? readToStore : read;
   let isNumeric = true;
   for (let i = 0; i < numbers.length; i++) {
     const start = elements.start(i);
@@ -346,6 +352,8 @@ function firstByStrings(
     const end = storeAt > 0 ? lookup.end : zeroIn(lookup.bytes, start, lookup.end);
     strings.add(lookup.bytes, start, exists ? end : start);
   }
+  // The order of elements with equal weights differs between servers.
+  if (by !== null && storeAt > 0) call.effects.propagatesResults = true;
   const sign = descending ? -1 : 1;
   const prefixes = prefixesOf(strings, missing);
   for (let i = 0; i < prefixes.length; i++) prefixes[i] = sign * (prefixes[i] as number);

@@ -46,8 +46,10 @@ interface Combination {
   readonly batch: ElementBatch;
   /** Whether 0 times infinity stays NaN until it is aggregated, as in Redis' intersection. In Valkey it is 0. */
   readonly keepsNaN: boolean;
-  /** Whether Valkey would refuse the request, for its AGGREGATE COUNT, or compute other scores. */
-  isOfRedis: boolean;
+  /** AGGREGATE COUNT, which Valkey would reject. */
+  readonly counts: boolean;
+  /** Whether a term of an intersection was 0 times infinity. Valkey 9.1.0 to 9.1.2 treat that as Redis does. */
+  hasNaN: boolean;
 }
 
 /** Reads `numkeys key [key ...]` from argument `at` on. */
@@ -96,7 +98,8 @@ function readCombination(
     withScores,
     batch,
     keepsNaN: call.speaksRedis,
-    isOfRedis: counts,
+    counts,
+    hasNaN: false,
   };
 }
 
@@ -152,9 +155,8 @@ function intersect(result: LargeSortedSet, combination: Combination): void {
       const other = input.find(bytes, start, end, hash);
       if (Number.isNaN(other)) return NaN;
       const weighted = other * weight;
-      const staysNaN = Number.isNaN(weighted) && combination.keepsNaN;
-      if (staysNaN) combination.isOfRedis = true;
-      score = combination.aggregate(score, staysNaN ? weighted : notNaN(weighted));
+      if (Number.isNaN(weighted)) combination.hasNaN = true;
+      score = combination.aggregate(score, combination.keepsNaN ? weighted : notNaN(weighted));
     }
     return score;
   });
@@ -207,12 +209,13 @@ export function replyCombined(call: Call, operation: Operation, mayCount = false
   result.free();
 }
 
-/** Returns whether Valkey would not store the same. */
-export function storeCombined(call: Call, operation: Operation, mayCount = false): boolean {
+export function storeCombined(call: Call, operation: Operation, mayCount = false): void {
   const name = `z${operation}store`;
   const combination = readCombination(call, 2, name, operation, mayCount);
   storeSortedSet(call, 1, combine(call, operation, combination), name);
-  return combination.isOfRedis;
+  const { counts, hasNaN, keepsNaN } = combination;
+  if (counts || hasNaN) call.effects.propagatesResults = true;
+  if (counts || (hasNaN && keepsNaN)) call.effects.usedNewerSyntax('translated');
 }
 
 const COMBINE_SPEC = {

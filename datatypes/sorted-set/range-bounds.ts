@@ -128,6 +128,15 @@ function spanOfScores(set: SortedSet, bounds: ScoreBounds, backwards: boolean): 
   return { from: backwards ? set.size - upTo : below, count: upTo - below };
 }
 
+/** Whether the scores differ. A range by member then depends on the encoding, which may differ on a replica. */
+export function hasMixedScores(set: SortedSet): boolean {
+  let lowest = 0;
+  set.walk(0, 1, false, (_bytes, _start, _end, score) => {
+    lowest = score;
+  });
+  return set.countBelow(lowest, true) < set.size;
+}
+
 /** Whether the first or, with `last`, the last member passes a test. */
 function endFits(set: SortedSet, test: MemberTest, last: boolean): boolean {
   let fits = false;

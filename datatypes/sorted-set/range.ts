@@ -17,6 +17,7 @@ import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readPosition } from '../command/options.js';
 import {
+  hasMixedScores,
   limitSpan,
   type RankSpan,
   readLexRange,
@@ -257,6 +258,9 @@ const zrangestore = command(
     const set = readSortedSet(call, 2);
     if (set === null) return storeSortedSet(call, 1, newLargeSet(call.keyspace), 'zrangestore');
     const { from, count } = findSpan(set);
+    // Valkey 9.1.0 to 9.1.2 count a negative offset from the end of a large set.
+    if (request.offset < 0 || (request.by === 'lex' && hasMixedScores(set)))
+      call.effects.propagatesResults = true;
     const rank = request.backwards ? set.size - from - count : from;
     storeSortedSet(call, 1, copyToLarge(call.keyspace, set, rank, count), 'zrangestore');
   },

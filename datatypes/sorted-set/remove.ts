@@ -5,6 +5,7 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import {
+  hasMixedScores,
   type RankSpan,
   readLexRange,
   readRankRange,
@@ -110,7 +111,18 @@ const zremrangebylex = command(
   },
   (call) => {
     const range = readLexRange(call, 2, 3);
-    removeSpan(call, 'zremrangebylex', (set) => spanOf(set, range, false));
+    removeSpan(call, 'zremrangebylex', (set) => {
+      const span = spanOf(set, range, false);
+      const { count, from } = span;
+      if (count > 0 && call.effects.propagates && hasMixedScores(set))
+        call.effects.propagateAs([
+          'ZREMRANGEBYRANK',
+          call.bytes(1),
+          `${from}`,
+          `${from + count - 1}`,
+        ]);
+      return span;
+    });
   },
   FAST_PATH,
 );

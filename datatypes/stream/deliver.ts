@@ -121,6 +121,7 @@ function makePending(
  */
 export function replyHistory(
   call: Call,
+  key: Uint8Array,
   stream: Stream,
   consumer: Consumer,
   group: ConsumerGroup,
@@ -143,6 +144,7 @@ export function replyHistory(
       group.pending.seek(id, pendingPlace);
       group.setDeliveredAtMs(pendingPlace, call.clock.now());
       group.setDeliveries(pendingPlace, oneMore(group.deliveries(pendingPlace)));
+      propagateClaim(call, key, group, pendingPlace, id);
       delivered++;
     } else {
       reply.array(2);

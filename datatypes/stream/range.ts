@@ -142,7 +142,8 @@ export const xsetid = command(
       if (id.compare(stream.edgeId(true, new StreamId())) < 0) throw XSETID_BELOW_TOP;
       if (added !== null && added < stream.length) throw XSETID_FEWER_THAN_LENGTH;
     }
-    stream.setLastId(id);
+    // Valkey would keep the deleted entries, and then store IDs out of order.
+    if (stream.setLastId(id)) call.effects.propagatesResults = true;
     if (added !== null) stream.entriesAdded = added;
     if (maxDeleted !== null && !maxDeleted.isZero) stream.maxDeletedId = maxDeleted;
     call.changedMetadata(1, 'xsetid');

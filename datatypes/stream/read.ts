@@ -352,7 +352,8 @@ function serveConsumer(
   const { after } = source;
   if (!source.wantsNew) {
     replyKey(call, source.keyAt);
-    const delivered = replyHistory(call, stream, consumer, group, after, request.count);
+    const key = call.bytes(source.keyAt);
+    const delivered = replyHistory(call, key, stream, consumer, group, after, request.count);
     if (delivered > 0) call.changedMetadata(source.keyAt, null, 0);
     return true;
   }

@@ -133,13 +133,15 @@ export class Stream extends Collection {
 
   /**
    * Sets the last ID, which must not be below a live entry. Deleted entries above it are removed, so that the stored
-   * IDs still increase after the next `append`.
+   * IDs still increase after the next `append`. Returns whether there were any.
    */
-  setLastId(id: StreamId): void {
+  setLastId(id: StreamId): boolean {
     // The derived indexes assume that no entry is ever added at or below the last ID.
     if (id.compare(this.lastId) < 0) for (const group of this.groups) group.dropDerivedIndexes();
     const { node, nodes, place } = this;
+    let hasRemoved = false;
     while (this.openNode(nodes.toLast(place)) && node.last() && node.id.compare(id) > 0) {
+      hasRemoved = true;
       if (node.count === 0) this.dropNode(place);
       else {
         node.removeLast();
@@ -147,6 +149,7 @@ export class Stream extends Collection {
       }
     }
     this.lastId = id;
+    return hasRemoved;
   }
 
   /** The ID of the first entry; 0-0 when there is none. */

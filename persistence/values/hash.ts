@@ -1,5 +1,6 @@
 /** The format of hashes. In RDB: a listpack, pairs, pairs with expire times, and two old encodings. */
 
+import { isNamedFields } from '../../datatypes/hash/fields-argument.js';
 import { HashValue, type PairVisitor } from '../../datatypes/hash/value.js';
 import { HeapBytes } from '../../datatypes/heap.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
@@ -338,13 +339,14 @@ function rewriteWithExpiry(table: FieldTable, key: Uint8Array, out: AofRequests)
 
 /** Writes one field with its TTL, even if that has passed: a later HPEXPIREAT or HPERSIST may renew it. */
 function rewriteField(table: FieldTable, field: Ref, key: Uint8Array, out: AofRequests): void {
-  const pair = [
-    bytesOf(table.viewField(field, new ValueView())),
-    bytesOf(table.viewValue(field, new ValueView())),
-  ];
+  const name = bytesOf(table.viewField(field, new ValueView()));
+  const value = bytesOf(table.viewValue(field, new ValueView()));
   const expireAt = table.expireTimeOf(field);
-  if (expireAt === NEVER) out.request('HMSET', key, ...pair);
-  else out.request('HSETEX', key, 'PXAT', String(expireAt), 'FIELDS', '1', ...pair);
+  if (expireAt === NEVER) return out.request('HMSET', key, name, value);
+  const timed = [String(expireAt), 'FIELDS', '1', name];
+  if (!isNamedFields(key)) return out.request('HSETEX', key, 'PXAT', ...timed, value);
+  out.request('HMSET', key, name, value);
+  out.request('HPEXPIREAT', key, ...timed);
 }
 
 function pairRequests(key: Uint8Array, out: AofRequests, size: number): PairVisitor {

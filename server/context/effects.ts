@@ -36,8 +36,7 @@ export class ServerEffects extends KeyChanges implements Effects {
   private isSeparate = false;
   /** Whether the running command has propagated other requests, or nothing, in place of its own. */
   isReplaced = false;
-  /** Whether the running command has ignored expired data that a replay would see: see execution/results.ts. */
-  hasSkippedExpired = false;
+  propagatesResults = false;
   /** The arguments that `propagateArgumentAs` has replaced in the running command's request, by index. */
   private replacedArguments: Map<number, string> | null = null;
   /** The `Destination` bits to propagate the running command to even if it changes no data. */
@@ -116,7 +115,7 @@ export class ServerEffects extends KeyChanges implements Effects {
     this.depth++;
     this.database = database;
     this.isReplaced = false;
-    this.hasSkippedExpired = false;
+    this.propagatesResults = false;
     this.forcedDestinations = 0;
   }
 

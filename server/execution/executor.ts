@@ -232,7 +232,7 @@ export class Executor implements CommandRunner {
       this.running = entry;
       try {
         entry.run(call);
-        if (effects.hasSkippedExpired) propagateResults(call, entry, dirtyBefore);
+        if (effects.propagatesResults) propagateResults(call, entry, dirtyBefore);
       } catch (error) {
         this.failed(call, entry, error, replyStart, dirtyBefore);
       }
@@ -485,7 +485,7 @@ export class Executor implements CommandRunner {
     this.running = entry;
     try {
       entry.run(call);
-      if (this.effects.hasSkippedExpired) propagateResults(call, entry, dirtyBefore);
+      if (this.effects.propagatesResults) propagateResults(call, entry, dirtyBefore);
       if (entry.isTracked && tracking.clientCount > 0) {
         tracking.remember(call.client.origin, call, entry);
       }

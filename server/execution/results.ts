@@ -3,7 +3,8 @@
  *
  * A write such as SUNIONSTORE ignores the expired keys that it reads. Usually they are deleted first, and the deletion is
  * propagated. But a writable replica and import mode only hide them, and so does SORT with expired hash fields. In a
- * replay nothing has expired, so the same request would give another result there.
+ * replay nothing has expired, so the same request would give another result there. Commands also ask for this where
+ * Valkey would compute another result.
  */
 import { NONE } from '../../datatypes/store/arena.js';
 import { NEVER } from '../../datatypes/store/entry.js';
@@ -14,7 +15,7 @@ import type { ClientCall } from '../clients/call.js';
 import { accessOf, findKeys, KeyAccess } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
 
-/** Called after a command that has ignored expired data. @param dirtyBefore - The dirty counter before the command. */
+/** Called after a command that has set `propagatesResults`. @param dirtyBefore - The dirty counter before the command. */
 export function propagateResults(call: ClientCall, entry: CommandEntry, dirtyBefore: number): void {
   const { db, effects, keyspace } = call;
   if (!entry.isWrite || !effects.propagates || effects.dirty <= dirtyBefore) return;

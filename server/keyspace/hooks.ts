@@ -119,7 +119,7 @@ export class KeyspaceHooks implements KeyspaceObserver {
   }
 
   skippedExpired(): void {
-    this.context.effects.hasSkippedExpired = true;
+    this.context.effects.propagatesResults = true;
   }
 
   flushedAll(): void {

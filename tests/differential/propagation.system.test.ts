@@ -217,6 +217,23 @@ function same(ours: readonly Words[], real: readonly Words[]): boolean {
   return ours.length === real.length && ours.every((words, i) => sameRequest(words, real[i] ?? []));
 }
 
+const isOwnRequest = ([name = '']: Words) => !/^(SELECT|MULTI|EXEC)$/.test(name);
+
+/** Requests that a replica could execute differently, and the commands that may replace them. */
+const EFFECTS: readonly (readonly [request: RegExp, effect: RegExp])[] = [
+  [
+    /^(geosearchstore|georadius)|^zrangestore .* bylex|^sort (?=.* by )(?=.* alpha)/is,
+    /^(RESTORE|DEL)$/,
+  ],
+  [/^zremrangebylex /i, /^ZREMRANGEBYRANK$/],
+  [/^xreadgroup .* streams .* (?!>)[^ ]+( >)*$/is, /^(XCLAIM|XGROUP)$/],
+];
+
+function areEffectsOf(words: Words, effects: readonly Words[]): boolean {
+  const [, effect] = EFFECTS.find(([request]) => request.test(words.join(' '))) ?? [];
+  return effects.length > 0 && effects.every(([name = '']) => effect?.test(name));
+}
+
 const shown = (requests: readonly Words[]) =>
   requests.map((words) => words.join(' ').slice(0, 200)).join(' | ') || '(nothing)';
 
@@ -282,8 +299,8 @@ async function compare(
   const askBoth = (words: Words) => Promise.all([ask(wire, words), ask(reference.wire, words)]);
   const bitfieldLength = async ([name, key = '']: Words) =>
     /^bitfield$/i.test(name) ? `${await askBoth(['STRLEN', key])}` : null;
-  /** Valkey does not propagate a BITFIELD that only lengthens its string (see docs/valkey-faults.md). */
-  const lostByValkey = new Set<string>();
+  /** Requests that only one of the servers propagates (see docs/valkey-faults.md). */
+  const uncompared = new Set<string>();
   for (let i = 0; i < count && differences.length < MAX_REPORTED; i++) {
     const words = keepInBounds(generator.next(), random);
     if (meetsKnownFault(words) || usesNewerSyntax(words) || waitsLong(words)) continue;
@@ -291,11 +308,17 @@ async function compare(
     const replies = await askBoth(words);
     const hasGrown = lengthBefore !== (await bitfieldLength(words));
     const [mine, other] = [ours.read(), real.read()];
+    // Valkey does not propagate a BITFIELD that only lengthens its string.
     if (hasGrown && other.length === 0) {
       other.push(words);
-      lostByValkey.add(`${words}`);
+      uncompared.add(`${words}`);
     }
     if (same(mine, other)) continue;
+    const [effects, theirs] = [mine, other].map((all) => all.filter(isOwnRequest));
+    if (areEffectsOf(words, effects)) {
+      for (const one of [...effects, ...theirs]) uncompared.add(`${one}`);
+      continue;
+    }
     // The SELECT before a consumer moves, and is compared in the replication stream below.
     const plain = (requests: Words[]) =>
       withoutConsumers(requests.filter(([name]) => name !== 'SELECT'));
@@ -309,7 +332,7 @@ async function compare(
   for (const [i, one] of [wire, reference.wire].entries()) {
     await ask(one, ['PUBLISH', 'channel', 'last message']);
     const [text = ''] = (await replicas[i]?.until(/^.*last message\r\n/s)) ?? [];
-    const isCompared = (words: Words) => words[0] !== 'ping' && !lostByValkey.has(`${words}`);
+    const isCompared = (words: Words) => words[0] !== 'ping' && !uncompared.has(`${words}`);
     streams.push(withoutConsumers(requestsIn(text).filter(isCompared)));
     replicas[i]?.close();
   }

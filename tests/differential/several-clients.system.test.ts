@@ -242,10 +242,11 @@ async function compare(t, seed: number): Promise<void> {
   );
   t.strictSame(differences.slice(0, MAX_REPORTED), []);
   t.strictSame(events, await eventsOf(listener), 'keyspace events');
+  // Ours propagates GEOSEARCHSTORE as RESTORE or DEL, so only their keys are compared.
+  const wordsOf = (line: string) =>
+    line.replace(/^(GEOSEARCHSTORE|RESTORE) (\S+) .*/s, 'DEL $2').split(' ');
   const writesOf = (lines: readonly string[]) =>
-    withoutConsumers(['SELECT 0', ...lines].map((line) => line.split(' '))).map((words) =>
-      words.join(' '),
-    );
+    withoutConsumers(['SELECT 0', ...lines].map(wordsOf)).map((words) => words.join(' '));
   t.strictSame(writesOf(requests()), writesOf(appended(reference)), 'propagated commands');
   const wire = closing(t, await connect(server.port));
   const digest = ['DEBUG', 'DIGEST'];

@@ -135,10 +135,21 @@ async function runOurs(
   for (const client of clients.values()) client.resp = resp;
   const replies: string[] = [];
   for (const words of script) {
+    const from = propagated.length;
     replies.push(helpSyntax(latin1(await wire.send(toBytes(words)))));
+    propagated.push(...withoutEffects(words, propagated.splice(from)));
   }
   wire.close();
   return { replies, events, propagated, stored: storedHere(database) };
+}
+
+/** Gives Valkey's form to what only ours propagates as effects. equal-replicas.system.test.ts checks those. */
+function withoutEffects(words: Words, propagated: string[]): string[] {
+  const request = words.join(' ');
+  if (/^XREADGROUP [^>]*$/.test(request))
+    return propagated.filter((one) => !one.startsWith('XCLAIM'));
+  const isReplaced = /^(GEOSEARCHSTORE|GEORADIUS|ZREMRANGEBYLEX)/.test(request);
+  return isReplaced && propagated.length > 0 ? [request] : propagated;
 }
 
 /** Records keyspace events, and the requests for the append-only file. */

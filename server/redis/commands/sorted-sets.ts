@@ -1,5 +1,4 @@
-/** ZUNION, ZINTER and their STORE forms with AGGREGATE COUNT. A result that Valkey would not compute is propagated. */
-import type { Call } from '../../../datatypes/command/call.js';
+/** ZUNION, ZINTER and their STORE forms with AGGREGATE COUNT. */
 import type { Command } from '../../../datatypes/command/command.js';
 import {
   replyCombined,
@@ -9,44 +8,8 @@ import {
   zunion,
   zunionstore,
 } from '../../../datatypes/sorted-set/operations.js';
-import { openSortedSet } from '../../../datatypes/sorted-set/value.js';
-import { NONE } from '../../../datatypes/store/arena.js';
-import { copied } from '../../../protocol/bytes/byte-views.js';
-import { formatDouble } from '../../../protocol/bytes/doubles.js';
 import { word } from '../../../protocol/spec.js';
-import type { Word } from '../../../protocol/words.js';
-import { choicesWith, usedRedisSyntax, variant } from './variant.js';
-
-const MEMBERS_PER_REQUEST = 512;
-
-function store(call: Call, operation: 'union' | 'inter'): void {
-  const { effects } = call;
-  const { dirty } = effects;
-  if (!storeCombined(call, operation, true)) return;
-  usedRedisSyntax(call);
-  effects.propagateNothing();
-  if (effects.propagates && effects.dirty > dirty) propagateResult(call);
-}
-
-function propagateResult(call: Call): void {
-  const { effects, keyspace } = call;
-  const ref = call.db.entryOf(call.buffer, call.start(1), call.end(1));
-  effects.propagateAs(['DEL', call.bytes(1)]);
-  if (ref === NONE) return;
-  const set = openSortedSet(keyspace, ref, 1);
-  for (let from = 0; from < set.size; from += MEMBERS_PER_REQUEST) {
-    const words: Word[] = ['ZADD', call.bytes(1)];
-    set.walk(
-      from,
-      Math.min(MEMBERS_PER_REQUEST, set.size - from),
-      false,
-      (bytes, start, end, score) => {
-        words.push(formatDouble(score), copied(bytes, start, end));
-      },
-    );
-    effects.propagateAs(words);
-  }
-}
+import { choicesWith, variant } from './variant.js';
 
 function withCount(command: Command, run: Command['run']): Command {
   return variant(
@@ -59,6 +22,6 @@ function withCount(command: Command, run: Command['run']): Command {
 export const SORTED_SET_COMMANDS: readonly Command[] = [
   withCount(zunion, (call) => replyCombined(call, 'union', true)),
   withCount(zinter, (call) => replyCombined(call, 'inter', true)),
-  withCount(zunionstore, (call) => store(call, 'union')),
-  withCount(zinterstore, (call) => store(call, 'inter')),
+  withCount(zunionstore, (call) => storeCombined(call, 'union', true)),
+  withCount(zinterstore, (call) => storeCombined(call, 'inter', true)),
 ];

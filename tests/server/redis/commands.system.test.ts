@@ -46,15 +46,16 @@ t.test("Redis' writes are propagated as Valkey's", async (t) => {
   t.strictSame(await effectsOf('SET a gg IFDEQ 9555E8555C62DCFD KEEPTTL'), ['SET a gg KEEPTTL']);
   t.strictSame(await effectsOf('BITOP ONE c a b'), ['SET c \x03g']);
   t.strictSame(await effectsOf('DELEX c'), ['DEL c']);
-  t.strictSame(await effectsOf('ZUNIONSTORE z 2 z s WEIGHTS 1 2 AGGREGATE COUNT'), [
-    'DEL z',
-    'ZADD z 1 m 3 n',
-  ]);
+  const counted = await effectsOf('ZUNIONSTORE z 2 z s WEIGHTS 1 2 AGGREGATE COUNT');
+  t.matchStrict(counted, { length: 1, 0: /^RESTORE z 0 .* REPLACE$/s });
   await run('ZADD i inf m');
   t.strictSame(await effectsOf('ZINTERSTORE d 2 i z WEIGHTS 1 0'), [
     'ZINTERSTORE d 2 i z WEIGHTS 1 0',
   ]);
-  t.strictSame(await effectsOf('ZINTERSTORE d 2 i i WEIGHTS 1 0'), ['DEL d', 'ZADD d 0 m']);
+  t.matchStrict(await effectsOf('ZINTERSTORE d 2 i i WEIGHTS 1 0'), {
+    length: 1,
+    0: /^RESTORE d 0 /,
+  });
   t.strictSame(await effectsOf('EXPIRE d -1'), ['DEL d']);
   t.strictSame(await effectsOf('HSETEX h FIELDS 1 f w KEEPTTL'), ['HSETEX h keepttl FIELDS 1 f w']);
   await run('XADD x 1 f v; XADD x 2 f v; XADD x 3 f v; XADD x 4 f v; XGROUP CREATE x g 0');
