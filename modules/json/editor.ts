@@ -17,6 +17,7 @@ import {
   LARGE_ARRAY,
   type Node,
   nodeEnd,
+  textOf,
 } from './tree/nodes.js';
 import { Packer, type TreeTransaction } from './tree/packer.js';
 
@@ -92,6 +93,8 @@ interface Pass {
 
 /** A change on V8's heap, with a new value and a result. */
 const CHANGE_BYTES = 500;
+const SLASH = 0x2f;
+const TILDE = 0x7e;
 
 export class Editor {
   readonly packer: Packer;
@@ -99,6 +102,8 @@ export class Editor {
   planned: ChildChange | null = null;
   /** How many replacements and splices are planned. */
   count = 0;
+  /** Whether a new member has `/` or `~` in its name. valkey-json would take that for a JSON Pointer. */
+  addsPointerName = false;
   private readonly transaction: TreeTransaction;
 
   constructor(transaction: TreeTransaction) {
@@ -136,6 +141,8 @@ export class Editor {
 
   /** Adds a member that the object does not have. */
   addMember(object: Place, name: Node, value: Node): void {
+    const text = textOf(name);
+    this.addsPointerName ||= text.includes(SLASH) || text.includes(TILDE);
     this.splice(object, this.transaction.blocks.countOf(object), 0, [name, value]);
   }
 
@@ -149,6 +156,7 @@ export class Editor {
   reset(): void {
     this.planned = null;
     this.count = 0;
+    this.addsPointerName = false;
     this.packer.empty();
   }
 

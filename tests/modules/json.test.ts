@@ -1,10 +1,13 @@
 /** Errors, limits and propagation of JSON commands, where they go beyond valkey-json's recorded replies. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { blocksOf } from '../../modules/json/tree/blocks.js';
 import { TextMeter } from '../../modules/json/tree/meter.js';
 import { workspaceOf } from '../../modules/json/workspace.js';
 import { randomJson } from '../helpers/module-requests.js';
-import { propagatedBy, startWithModules } from '../helpers/modules.js';
+import { propagatedBy, requestText, startWithModules } from '../helpers/modules.js';
+import { folder } from '../helpers/replicas.js';
 import { seeded } from '../helpers/seeded.js';
 import { slowTest } from '../helpers/slow.js';
 
@@ -147,3 +150,98 @@ t.test(
     t.strictSame(propagated(), ['JSON.SET n $[0] 9007199254740996']);
   },
 );
+
+const MIXED = '[{"a":1},{"a":"x"},{"a":null},{"a":[]},{}]';
+
+for (const [document, path, selected] of [
+  ['[1,2,3,4]', '$[::-1]', '[4,3,2,1]'],
+  ['[1,2,3,4]', '$[2::-1]', '[3,2,1]'],
+  ['[1,2,3,4]', '$[:1:-1]', '[4,3]'],
+  ['[1,2,3,4]', '$[9:-9:-2]', '[4,2]'],
+  ['[]', '$[::-1]', '[]'],
+  [MIXED, '$[?(@.a!="x")].a', '[1,null,[]]'],
+  [MIXED, '$[?(@.a<=1)].a', '[1]'],
+  ['{"a":[7],"b":2}', '$[?(@.a[0]==7)].b', '[2]'],
+]) {
+  t.test(`${path} selects ${selected}, also for a write`, async (t) => {
+    const { call } = await startWithModules(t);
+    await call('JSON.SET', 'k', '$', document);
+    t.equal(await call('JSON.GET', 'k', path), selected);
+    t.equal(await call('JSON.DEL', 'k', path), JSON.parse(selected).length);
+  });
+}
+
+t.test('a zero byte does not end a path', async (t) => {
+  const { call } = await startWithModules(t);
+  await call('JSON.SET', 'k', '$', '{"a":1}');
+  await t.rejects(call('JSON.DEL', 'k', '$.a\0b'), /^SYNTAXERR/);
+});
+
+t.test('JSON.ARRINDEX counts negative indexes from the end', async (t) => {
+  const { call } = await startWithModules(t);
+  await call('JSON.SET', 'k', '$', '[1,2,1,2]');
+  t.equal(await call('JSON.ARRINDEX', 'k', '.', 1, -2), 2);
+  t.equal(await call('JSON.ARRINDEX', 'k', '.', 2, 0, -2), 1);
+});
+
+for (const [document, request, reply, effects] of [
+  ['[1,2,3]', 'ARRTRIM k . 1 -1', 2, ['DEL k $[0:1]']],
+  ['[1,2,3]', 'ARRTRIM k . -1 -1', 1, ['DEL k $[0:2]']],
+  ['[1,2,3]', 'ARRTRIM k . 0 -9', 0, ['SET k  []']],
+  ['{"a":1}', 'MERGE k $ {"a":null,"b":2}', 'OK', ['DEL k $["a"]', 'SET k $["b"] 2']],
+  ['{"a":1}', 'MERGE new $ {"b":2}', 'OK', ['SET new $ {"b":2}']],
+  ['{}', 'SET k $["a/b"] 1', 'OK', ['SET k  {"a/b":1}']],
+  ['{}', 'MSET new $ 1 k $["~"] 1', 'OK', ['SET new $ 1', 'SET k  {"~":1}']],
+  ['["a\\u0000"]', 'STRAPPEND k [0] "b"', 3, ['SET k $[0] "a\\u0000b"']],
+  ['{"a":{"a":1}}', 'SET k $..a 2', 'OK', ['SET k $["a"] 2']],
+  ['{"a":{"b":1}}', 'DEL k $..a..b', 1, ['SET k $["a"] {}']],
+  ['[-0.0]', 'NUMINCRBY k [0] -0.0', '-0', ['SET k $[0] -0.0']],
+  [
+    '[3]',
+    'NUMMULTBY k [0] 9007199254740993',
+    '27021597764222979',
+    ['SET k $[0] 27021597764222979'],
+  ],
+  [
+    '[1]',
+    'NUMINCRBY k [0] 9007199254740992',
+    '9007199254740993',
+    ['NUMINCRBY k [0] 9007199254740992'],
+  ],
+] as const) {
+  t.test(`JSON.${request} is propagated in a form that valkey-json follows`, async (t) => {
+    const { call, server } = await startWithModules(t);
+    await call('JSON.SET', 'k', '$', document);
+    const propagated = propagatedBy(server);
+    t.equal(await call(...`JSON.${request}`.split(' ')), reply);
+    t.strictSame(
+      propagated().filter((one) => one.startsWith('JSON')),
+      effects.map((one) => `JSON.${one}`),
+    );
+  });
+}
+
+t.test('a name with a slash in a large document makes older replicas sync again', async (t) => {
+  const { call, server } = await startWithModules(t);
+  await call('JSON.SET', 'k', '$', JSON.stringify(members(5000)));
+  const propagated = propagatedBy(server);
+  const drops = t.capture(server.engine.replication.olderReplicas, 'streamGetsNewerRequest');
+  await call('JSON.SET', 'k', '$["a/b"]', 1);
+  t.strictSame([propagated(), drops().length], [['JSON.SET k $["a/b"] 1'], 1]);
+});
+
+t.test('requests in an AOF keep the meaning that they had when they were written', async (t) => {
+  const dir = folder(t);
+  const lines = [
+    'SET k $ {"a":[1,2],"b":[1,2],"c":[1,"x"],"d":3,"e":1}',
+    'ARRTRIM k $.a 0 -1',
+    'DEL k $.b[::-1]',
+    'DEL k $.c[?(@!="x")]',
+    'NUMMULTBY k $.d 9007199254740993',
+    'DEL k $.e\0f',
+  ];
+  const text = lines.map((line) => requestText(`JSON.${line}`.split(' '))).join('');
+  writeFileSync(join(dir, 'appendonly.aof'), text);
+  const { call } = await startWithModules(t, { config: { dir, appendonly: 'yes' } });
+  t.equal(await call('JSON.GET', 'k'), '{"a":[],"b":[1,2],"c":[1,"x"],"d":27021597764222976}');
+});

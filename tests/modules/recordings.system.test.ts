@@ -36,6 +36,8 @@ interface Exception {
   readonly request: RegExp;
   /** Tested against the recorded reply. */
   readonly reply?: RegExp;
+  /** Tested against the earlier requests of the case. */
+  readonly after?: RegExp;
   /** Tested against our reply. */
   readonly ours?: RegExp;
   /** The data differs from then on, so the rest of the case is not compared. */
@@ -101,6 +103,33 @@ const EXCEPTIONS: Readonly<Record<string, readonly Exception[]>> = {
       steps: 1,
     },
     {
+      reason: 'valkey-json rounds large integers to doubles',
+      request: /^JSON.NUM(INCR|MULT)BY /,
+      ours: /\d{16}/,
+      steps: 6,
+    },
+    {
+      reason: 'valkey-json does not count the negative start of JSON.ARRINDEX from the end',
+      request: /^JSON.ARRINDEX .* -\d+$/,
+      steps: 1,
+    },
+    {
+      reason: 'in valkey-json, values of different types are not unequal, and `[::-1]` is empty',
+      request: /!= ?(true|false)|::-1]/,
+      steps: 11,
+    },
+    {
+      reason: 'valkey-json empties the array for a negative end',
+      request: /^JSON.ARRTRIM .* -\d+$/,
+      steps: 3,
+    },
+    {
+      reason: 'the document after one of these writes',
+      request: /^JSON.GET \w+$/,
+      after: /^JSON.(SET|DEL) .*(!=true|::-1])|^JSON.ARRTRIM .* -\d+$/,
+      steps: 8,
+    },
+    {
       reason:
         'valkey-json passes over a triple of JSON.MSET that an earlier one has made impossible',
       request: /^JSON.MSET/,
@@ -128,7 +157,7 @@ for (const module of ['bloom', 'json']) {
       for (const { case: name, steps = [], unordered } of cases) {
         client.ask('FLUSHALL');
         client.ask('CONFIG', 'SET', 'bf.bloom-use-random-seed', 'no');
-        for (const [request, reply2, reply3] of steps) {
+        for (const [i, [request, reply2, reply3]] of steps.entries()) {
           const recorded = (resp === 3 && reply3) || reply2;
           const got = client.ask(...request);
           if (got === recorded || (unordered && sortedLines(got) === sortedLines(recorded))) {
@@ -139,6 +168,8 @@ for (const module of ['bloom', 'json']) {
             (one) =>
               one.request.test(request.join(' ')) &&
               (one.reply?.test(recorded) ?? true) &&
+              (!one.after ||
+                steps.slice(0, i).some(([words]) => one.after?.test(words.join(' ')))) &&
               (one.ours?.test(got) ?? true),
           );
           if (exception === undefined) differences.push({ name, request, recorded, got });

@@ -140,9 +140,13 @@ const arrtrim = jsonCommand(
     const root = session.existing(call);
     const path = session.path(call, 2);
     const { places } = session.selectWanted(root, path, ARRAYS);
+    // For a negative end, valkey-json empties the array.
+    const countsBack = last < 0 && session.dialect.isValkey && !call.mustObey;
+    if (countsBack) session.propagateEffects();
     const lengths = resultsOf(places, ARRAYS, (array) => {
       const count = session.blocks.countOf(array);
-      const [start, end] = session.dialect.trimRange(first, last, count);
+      const at = (index: number) => (countsBack && index < 0 ? index + count : index);
+      const [start, end] = session.dialect.trimRange(at(first), at(last), count);
       if (start > 0) session.editor.splice(array, 0, start);
       if (end < count) session.editor.splice(array, end, count - end);
       return end - start;

@@ -42,6 +42,10 @@ export interface JsonDialect<S> {
   reworded(error: Refusal, path: string): Refusal;
 }
 
+export function fromEnd(index: number, count: number): number {
+  return index < 0 ? Math.max(index + count, 0) : index;
+}
+
 export function valkeyDialect<S>(workspace: Workspace): JsonDialect<S> {
   return {
     path: (text) => workspace.path(text),
@@ -52,14 +56,13 @@ export function valkeyDialect<S>(workspace: Workspace): JsonDialect<S> {
     eventClass: EventClass.generic,
     commands: new Map(),
     legacyResult: (results) => results.find((result) => result !== null) ?? undefined,
-    // A negative index does not count from the end: as the first it is 0, and as the last it empties the array.
     trimRange(first, last, count) {
       const start = Math.min(Math.max(first, 0), count);
       return [start, Math.max(start, Math.min(last + 1, count))];
     },
     searchRange: (start, stop, count) => [
-      Math.max(start, 0),
-      stop === 0 || stop === -1 ? count : stop,
+      fromEnd(start, count),
+      stop === 0 || stop === -1 ? count : fromEnd(stop, count),
     ],
     isSame: isEqual,
     clears: () => true,

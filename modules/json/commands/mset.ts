@@ -53,8 +53,8 @@ function check(call: Call, session: JsonSession, i: number): void {
   if (path.isRoot) checkedValue(call, session, i + 2);
   else if (root === null) throw session.dialect.isValkey ? COMMAND_SYNTAX : NEW_KEY_NOT_ROOT;
   else checkedValue(call, session, i + 2, root, session.select(root, path, 'set'));
-  // Whether a later walk differs from valkey-json's must be known before the first change is written.
-  if (!path.isPlain && call.text(i + 1).includes('!=')) session.propagateEffects();
+  // Whether valkey-json could differ for a later triple must be known before the first change is written.
+  if (!path.isPlain || /[/~\\]/.test(call.text(i + 1))) session.propagateEffects();
   session.workspace.reset();
 }
 

@@ -107,6 +107,14 @@ function multiply(number: Node, _isInteger: boolean, operand: Node): Node {
   return isWhole ? integerNode(BigInt(product)) : doubleNode(product);
 }
 
+/** The product of two integers if it needs more than 53 bits, and at most 64. Otherwise null. */
+function largeProduct(one: Node, other: Node): Node | null {
+  if (Number.isSafeInteger(productOf(one, other))) return null;
+  if (kindOf(one) !== 'integer' || kindOf(other) !== 'integer') return null;
+  const product = BigInt(numberOf(one)) * BigInt(numberOf(other));
+  return product === BigInt.asIntN(64, product) ? integerNode(product) : null;
+}
+
 function refuse(): never {
   throw COMMAND_SYNTAX;
 }
@@ -125,13 +133,19 @@ function arithmeticCommand(
       const path = session.path(call, 2);
       const { places } = session.selectWanted(root, path, NUMBERS);
       const texts = resultsOf(places, NUMBERS, (place) => {
-        const result = resultFor(call, session, place, (isInteger) =>
-          operation(place, isInteger, operand),
-        );
+        const exact =
+          operation === multiply && !call.mustObey ? largeProduct(place, operand) : null;
+        const result =
+          exact ??
+          resultFor(call, session, place, (isInteger) => operation(place, isInteger, operand));
+        const value = numberOf(result);
+        // valkey-json rounds a large product, and stores -0 as an integer.
+        if (exact !== null || Object.is(value, -0)) session.propagateEffects();
         session.editor.replace(place, result);
-        // The reply is a double even for an integer. It shows the sign of a zero product, which is not stored.
-        const shown = operation === multiply ? productOf(place, operand) : Number(numberOf(result));
-        return formatSeventeen(shown);
+        if (typeof value === 'bigint' && (exact !== null || operation === add))
+          return String(value);
+        // The reply shows the sign of a zero product, which is not stored.
+        return formatSeventeen(operation === multiply ? productOf(place, operand) : Number(value));
       });
       call.heap.reserve(TEXT_BYTES * texts.length);
       session.commit(call, event);
@@ -180,7 +194,10 @@ const strappend = jsonCommand(
       const halves = [textOf(place).subarray(0, -1), textOf(suffix).subarray(1)];
       const joined = scalarNode(concatParts(halves.map((bytes) => ({ bytes }))));
       session.editor.replace(place, joined);
-      return contentsOf(joined).length;
+      const contents = contentsOf(joined);
+      // valkey-json cuts both strings at a zero byte.
+      if (call.effects.propagates && contents.includes(0)) session.propagateEffects();
+      return contents.length;
     });
     session.commit(call, 'json.strappend');
     replyIntegers(call, path, path.isJsonPath ? lengths : lengths.reverse());

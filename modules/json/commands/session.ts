@@ -28,8 +28,9 @@ import { Children } from '../tree/children.js';
 import { JsonDocument, newHead, rootOf } from '../tree/document.js';
 import { DOCUMENT_BYTES, modelSize, VALUE_BYTES } from '../tree/memory.js';
 import { TextMeter } from '../tree/meter.js';
-import { type Node, nodeEnd } from '../tree/nodes.js';
+import { isLarge, type Node, nodeEnd } from '../tree/nodes.js';
 import {
+  INVALID_PATH,
   isFatal,
   NO_SUCH_DOCUMENT,
   NO_SUCH_PATH,
@@ -179,6 +180,8 @@ export class JsonSession implements ModuleState {
   path(call: Call, i: number): PathFacts {
     if (i < call.argc && call.length(i) > MAX_PATH_BYTES && !call.mustObey) throw PATH_TOO_LONG;
     this.pathText = i < call.argc ? call.text(i) : '.';
+    // In valkey-json, a zero byte ends the path.
+    if (this.dialect.isValkey && !call.mustObey && this.pathText.includes('\0')) throw INVALID_PATH;
     return this.dialect.path(this.pathText);
   }
 
@@ -301,7 +304,11 @@ export class JsonSession implements ModuleState {
     const grows = blocks.bytesBelow(root) > blocks.bytesBelow(old);
     if (grows && blocks.bytesBelow(root) > MAX_DOCUMENT_BYTES && !call.mustObey) throw TOO_LARGE;
     this.workspace.transaction.copyRepeated(root);
-    if (editor.count > MAX_SINGLE_EFFECTS)
+    // To send a large document for each new member would cost too much.
+    const isWhole = editor.addsPointerName && !isLarge(root);
+    if (isWhole) this.propagateEffects();
+    else if (editor.addsPointerName) call.effects.usedNewerSyntax('verbatim');
+    if (isWhole || editor.count > MAX_SINGLE_EFFECTS)
       this.noted(call)?.set(call.bytes(i), ROOT_IN_PLACE, root);
     else this.noted(call)?.change(call.bytes(i), '$', old, editor.planned);
     const rewritten = newHead(blocks, root);

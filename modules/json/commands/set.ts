@@ -84,6 +84,7 @@ const merge = jsonCommand(
     summary: 'Applies an RFC 7396 merge patch to the matching values.',
   },
   (call, session) => {
+    session.propagateEffects();
     const root = session.write(call);
     const path = session.path(call, 2);
     if (root === null) {

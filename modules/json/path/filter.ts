@@ -9,8 +9,8 @@ import type { Comparison, Condition, Operator, Path } from './parser.js';
 export interface FilterScope {
   /** Finds the one scalar that a path within a condition selects. @throws {Refusal} */
   operand(path: Path): Scalar;
-  /** The result of `!= null` for a value that is not null. */
-  isUnequalToNull(): boolean;
+  /** Called where valkey-json is wrong. Returns whether to give the right result instead of its own. */
+  corrects(): boolean;
 }
 
 /** An index in an array or a set, which grow by leaps. */
@@ -40,7 +40,7 @@ export class Filter {
       const { operand } = condition;
       const value = 'path' in operand ? this.scope.operand(operand.path) : operand.value;
       // valkey-json looks into an array member only for the elements of an array.
-      if (condition.element !== null && !isArray(node)) return [];
+      if (condition.element !== null && isObject(node) && !this.scope.corrects()) return [];
       return this.where(node, (subject) => this.holds(condition, subject, value));
     }
     let selected: number[] | null = null;
@@ -84,10 +84,11 @@ export class Filter {
   }
 
   private compares(node: Node, operator: Operator, value: Scalar): boolean {
-    if (value !== null)
-      return !isContainer(node) && comparesScalars(scalarOf(node), operator, value);
-    if (kindOf(node) === 'null') return operator === '==';
-    return operator === '!=' && this.scope.isUnequalToNull();
+    if (value === null && kindOf(node) === 'null') return operator === '==';
+    const order = value === null || isContainer(node) ? NaN : compareScalars(scalarOf(node), value);
+    // In valkey-json, values of different types are neither equal nor unequal.
+    if (Number.isNaN(order)) return operator === '!=' && this.scope.corrects();
+    return holdsFor(operator, order);
   }
 
   private member(node: Node, name: Node): Node | null {
@@ -97,11 +98,9 @@ export class Filter {
   }
 }
 
-/** Values of different types are neither equal nor unequal. */
-function comparesScalars(one: Scalar, operator: Operator, other: Scalar): boolean {
-  const order = compareScalars(one, other);
+function holdsFor(operator: Operator, order: number): boolean {
   if (operator === '==') return order === 0;
-  if (operator === '!=') return order < 0 || order > 0;
+  if (operator === '!=') return order !== 0;
   if (operator === '<') return order < 0;
   if (operator === '>') return order > 0;
   return operator === '<=' ? order <= 0 : order >= 0;

@@ -33,7 +33,7 @@ export interface Vacancy {
 export interface WalkOptions {
   /** Default: whether the path begins with `$`. */
   readonly isJsonPath?: boolean;
-  /** Whether `!= null` selects nothing, as in valkey-json: for a request from a primary or an AOF. */
+  /** Whether to repeat the mistakes of valkey-json: for a request from a primary or an AOF. */
   readonly isObeyed?: boolean;
   /** Gets the matches one by one, and `matches` stays empty. */
   readonly visit?: (place: Place) => void;

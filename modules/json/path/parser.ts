@@ -36,7 +36,13 @@ export type Step =
   | { readonly kind: 'members'; readonly names: readonly Node[] }
   | { readonly kind: 'index'; readonly index: number }
   | { readonly kind: 'indexes'; readonly indexes: readonly number[] }
-  | { readonly kind: 'slice'; readonly start: number; readonly end: number; readonly step: number }
+  /** Without a start, it is null. Without an end, that is infinite. */
+  | {
+      readonly kind: 'slice';
+      readonly start: number | null;
+      readonly end: number;
+      readonly step: number;
+    }
   | { readonly kind: 'filter'; readonly condition: Condition; readonly needsArray: boolean }
   | { readonly kind: 'wildcard' | 'descend' | 'root' }
   /** With `needsArray`, a value that is no array fails for that reason instead. */
@@ -173,7 +179,8 @@ class PathParser {
   }
 
   private indexes(): void {
-    const first = this.sees(':') ? 0 : this.integer();
+    if (this.skip(':')) return this.slice(null);
+    const first = this.integer();
     if (this.skipAfterSpaces(':')) return this.slice(first);
     const indexes = [first];
     while (this.skipAfterSpaces(',')) {
@@ -187,7 +194,7 @@ class PathParser {
     else this.branch({ kind: 'indexes', indexes }, 2);
   }
 
-  private slice(start: number): void {
+  private slice(start: number | null): void {
     this.needsArray = true;
     this.skipSpaces();
     const end = this.sees(']') || this.sees(':') ? Infinity : this.integer();

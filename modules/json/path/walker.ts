@@ -49,6 +49,9 @@ export class Selection extends PathMatches implements FilterScope {
     this.searched = path.descents > 1 ? [] : null;
     this.selected = path.descents > 0 && path.mayRepeat ? new Set() : null;
     this.error = this.follow(this.root, 0);
+    // valkey-json may reject several `..`, and has no rule for a match that contains another.
+    const mayNest = path.descents > 0 && this.count > 1 && this.matches.some(isContainer);
+    if (mayNest || path.descents > 1) this.corrects();
   }
 
   /** Applies the steps from `first` on. */
@@ -162,8 +165,12 @@ export class Selection extends PathMatches implements FilterScope {
 
   private followSlice(place: Place, slice: Step & { kind: 'slice' }, next: number): Outcome {
     const count = this.blocks.countOf(place);
-    const within = (i: number) => Math.min(Math.max(i < 0 ? i + count : i, 0), count);
-    const [start, end] = [within(slice.start), within(slice.end)];
+    // valkey-json has the same bounds for both directions.
+    const isBack = slice.step < 0 && this.corrects();
+    const [min, max] = isBack ? [-1, count - 1] : [0, count];
+    const within = (i: number) => Math.min(Math.max(i < 0 ? i + count : i, min), max);
+    const start = within(slice.start ?? (isBack ? -1 : 0));
+    const end = isBack && slice.end === Infinity ? min : within(slice.end);
     const first = start === count && slice.step < 0 ? start + slice.step : start;
     const elements = sliceOf(this.blocks, place, first, end, slice.step);
     return this.followEach(elements, next, isFatal);
@@ -184,7 +191,7 @@ export class Selection extends PathMatches implements FilterScope {
     return isObject(place) ? this.follow(place, next) : this.followEach([place], next, isFatal);
   }
 
-  isUnequalToNull(): boolean {
+  corrects(): boolean {
     this.differsFromValkey = !this.options.isObeyed;
     return this.differsFromValkey;
   }

@@ -1,6 +1,6 @@
 /** JSON as RedisJSON has it: its paths, its replies, and where its commands act otherwise. */
 import { type Call, EventClass, type ReplyWriter } from '../../module.js';
-import type { JsonDialect } from '../commands/dialect.js';
+import { fromEnd, type JsonDialect } from '../commands/dialect.js';
 import { OBJECTS, replyEach, unlessPathMisses } from '../commands/get.js';
 import type { JsonSession } from '../commands/session.js';
 import { PathCache } from '../path/cache.js';
@@ -106,8 +106,6 @@ const COMMANDS = new Map<string, Run>([
   ['JSON.STRLEN', needingKey()],
   ...ARITHMETIC,
 ]);
-
-const fromEnd = (index: number, count: number) => (index < 0 ? Math.max(index + count, 0) : index);
 
 export function redisDialect({ blocks }: Workspace): JsonDialect<JsonSession> {
   const paths = new PathCache(blocks.heap, parseRedisPath);
