@@ -17,10 +17,11 @@ import {
 import { indexAt, type SearchCommand, searchCommand, WRITES, wordAt, wordsFrom } from './access.js';
 import { clusterInfo, primaryInfo } from './cluster/info.js';
 import { createArgs, INDEX, INFO_ARGS } from './command-args.js';
+import { dialectFor } from './dialects/dialect.js';
 import { parseCreate, WIDEST_LIMITS } from './index/create.js';
 import { dropInSteps } from './index/deletion.js';
 import { checkPaths } from './index/document-readers.js';
-import { countsOf, type IndexCounts } from './index/info.js';
+import { countsOf, type IndexCounts, sumOfCounts } from './index/info.js';
 import { checkEdition } from './index/older-editions.js';
 import { checkAccess } from './index/rights.js';
 import { isSameWords, needsSearch13, schemaWords } from './index/schema.js';
@@ -179,16 +180,17 @@ const info = searchCommand(
     }
     // No background work runs while a test's clock stands still, and the test may be polling for `ready`.
     if (call.clock.isMovedByHand) finish(index.complete());
-    const { dialect, peer } = state;
+    const { peer } = state;
     if (mode !== 'LOCAL') {
       const layout = mode === 'PRIMARY' ? primaryInfo : clusterInfo;
       const answerOf = (counts: IndexCounts[]) => (reply: ReplyWriter) =>
         writeInfo(reply, layout(index.schema.name, counts));
       return peer?.info(call, index, mode, allowsSomeShards, answerOf);
     }
-    const parts = { index, cursors: state.cursors.countOf(index), library: host.libraryOf(call) };
+    const dialect = dialectFor(state.dialect, host.libraryOf(call), call.reply.resp);
+    const cursors = state.cursors.countOf(index);
     const answerOf = (counts: IndexCounts[]) => (reply: ReplyWriter) =>
-      dialect.writeInfo(reply, { ...parts, counts });
+      dialect.writeInfo(reply, { index, cursors, counts: sumOfCounts(counts) });
     if (peer !== undefined && dialect.sumsShards && call.argc === 2)
       peer.info(call, index, 'PRIMARY', false, answerOf);
     else answerOf([countsOf(index)])(call.reply);

@@ -6,7 +6,7 @@ import { indexAt, READS, type SearchCommand, searchCommand, wordsFrom } from './
 import type { Gather } from './cluster/split-query.js';
 import { aggregateArgs, CURSOR_ARGS, hybridArgs, profileArgs, searchArgs } from './command-args.js';
 import { type Page, pageReply } from './cursors.js';
-import type { IndexUse } from './dialects/dialect.js';
+import { dialectFor, type IndexUse } from './dialects/dialect.js';
 import { checkAccess } from './index/rights.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
@@ -56,7 +56,8 @@ function answerQuery(
   const { requests } = state;
   requests.started++;
   const scope = scopeOf(call, host, state);
-  const { query, run, words } = parse({ state, target: targetOf(call) }, scope);
+  const dialect = dialectFor(state.dialect, host.libraryOf(call), call.reply.resp);
+  const { query, run, words } = parse({ state, dialect, target: targetOf(call) }, scope);
   if (
     !call.mayBlock &&
     !call.clock.isMovedByHand &&
@@ -154,6 +155,7 @@ const profile = searchCommand(
     const { clock } = call;
     const startMs = clock.elapsedMs();
     let parsedMs = startMs;
+    const dialect = dialectFor(state.dialect, host.libraryOf(call), call.reply.resp);
     const parse = (asker: Asker, scope: QueryScope) => {
       const words = new ArgumentReader(wordsFrom(call, 2));
       const makeJob = words.choice(['SEARCH', 'AGGREGATE']) === 'SEARCH' ? searchJob : aggregateJob;
@@ -164,7 +166,7 @@ const profile = searchCommand(
       return job;
     };
     answerQuery(call, host, state, parse, ({ answer, matchCount, resultCount }) => {
-      return state.dialect.profileReply(answer, {
+      return dialect.profileReply(answer, {
         'parse.time': parsedMs - startMs,
         'query.time': clock.elapsedMs() - parsedMs,
         'all.count': matchCount,

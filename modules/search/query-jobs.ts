@@ -12,6 +12,7 @@ import {
   splitSearch,
 } from './cluster/split-query.js';
 import { pageReply } from './cursors.js';
+import type { Dialect } from './dialects/dialect.js';
 import { bestRows, fuse, type HybridPlan } from './hybrid/fusion.js';
 import { listReply, type ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
@@ -40,11 +41,12 @@ export interface QueryJob {
 /** What a query needs of its request, which ends before the steps do. */
 export interface Asker {
   readonly state: SearchState;
+  readonly dialect: Dialect;
   readonly target: ReplyTarget;
 }
 
 export function searchJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
-  const plan = asker.state.dialect.parseSearch(scope, words);
+  const plan = asker.dialect.parseSearch(scope, words);
   const { cursor, query } = plan;
   const run: QueryJob['run'] = (where, gather) =>
     cursor === null
@@ -66,13 +68,13 @@ function* findHits(
 }
 
 function* searchSteps(
-  { state, target }: Asker,
+  { dialect, target }: Asker,
   scope: QueryScope,
   plan: SearchPlan,
   gather: Gather | null,
 ): Steps<Outcome> {
   const result = yield* findHits(scope, plan, gather);
-  const answer = yield* state.dialect.searchReply(target, plan, result);
+  const answer = yield* dialect.searchReply(target, plan, result);
   return { answer, matchCount: result.total, resultCount: result.hits.length };
 }
 
@@ -123,7 +125,7 @@ function* firstHits(
 }
 
 export function aggregateJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
-  const { dialect } = asker.state;
+  const { dialect } = asker;
   const plan = dialect.parseAggregate(scope, words);
   const { heap } = scope.index.keyspace;
   return rowJob(asker, words, {
@@ -135,7 +137,7 @@ export function aggregateJob(asker: Asker, scope: QueryScope, words: readonly st
 }
 
 export function hybridJob(asker: Asker, scope: QueryScope, words: readonly string[]): QueryJob {
-  const { dialect } = asker.state;
+  const { dialect } = asker;
   const { clock } = scope.index.keyspace;
   const startMs = clock.elapsedMs();
   const plan = dialect.parseHybrid(scope, words);

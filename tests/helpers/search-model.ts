@@ -92,7 +92,7 @@ function term(random: Random, scope: string, hasPhrases = true): ModelQuery {
     [word, (one, field) => (field === 'a' ? family.includes(one) : one === word)],
     [`${start}*`, (one) => one.startsWith(start)],
     [marks + word + marks, isNear],
-    ...(scope === 'b' ? [] : [[`*${end}`, (one, field) => field === 'a' && one.endsWith(end)]]),
+    ...(scope === 'b' ? [] : [[`*${end}`, (one) => one.endsWith(end)]]),
     ...(hasPhrases
       ? [
           [

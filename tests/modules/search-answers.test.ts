@@ -1,7 +1,7 @@
 /** Queries that are easily given the answer to another question. */
 import t from 'tap';
 import { TermTally } from '../../modules/search/store/term-tally.js';
-import { floats, startWithSearch, wordsOf } from '../helpers/search.js';
+import { floats, startAfter, startWithSearch, vectorField, wordsOf } from '../helpers/search.js';
 import { refusalOf } from '../helpers/server.js';
 
 async function start(t, ...lines: string[]) {
@@ -61,7 +61,7 @@ t.test('only words of the queried field count against the limit of expansions', 
     "HSET a name pack code 'pick puck peck pock'",
   );
   t.strictSame(
-    [await keys('@name:p*'), await keys('*ck'), await keys('@name:%pck%')],
+    [await keys('@name:p*'), await keys('@name:*ck'), await keys('@name:%pck%')],
     ['a', 'a', 'a'],
   );
   await t.rejects(keys('@code:p*'), /more than 2 words/);
@@ -129,4 +129,120 @@ t.test('a failed update does not hide the words of the next document', async (t)
   restore();
   await run('HSET b title blue');
   t.matchStrict(await keys('blue'), /b$/);
+});
+
+const column = ([, ...rows], name: string) => rows.map((row) => row[row.indexOf(name) + 1]);
+
+t.test('a missing value and NaN equal nothing, and have no order', async (t) => {
+  const { run } = await start(
+    t,
+    'FT.CREATE i SCHEMA owner TAG n NUMERIC',
+    'HSET a owner alice n 1',
+    'HSET b owner bob n 0',
+    'HSET c other 1',
+  );
+  for (const [condition, keys] of [
+    ['@owner=="alice"', 'a'],
+    ['@owner!="alice"', 'b,c'],
+    ['@n<=0', 'b'],
+    ['@n>=1', 'a'],
+    ['@n/@n==1', 'a'],
+    ['1/@n>5', 'b'],
+  ]) {
+    const rows = await run(`FT.AGGREGATE i * LOAD 1 @__key FILTER ${condition}`);
+    t.equal(column(rows, '__key').sort().join(), keys, condition);
+  }
+});
+
+t.test('SORTBY drops no rows of its own accord', async (t) => {
+  const writes = Array.from({ length: 25 }, (_, n) => `HSET ${n} n ${n}`);
+  const { run } = await start(t, 'FT.CREATE i SCHEMA n NUMERIC', ...writes);
+  for (const [rest, count] of [
+    ['', 25],
+    ['LIMIT 0 20', 20],
+    ['LIMIT 20 10', 5],
+    ['FILTER @n>11', 13],
+    ['MAX 3 LIMIT 0 20', 3],
+  ]) {
+    t.equal((await run(`FT.AGGREGATE i * SORTBY 1 @n ${rest}`))[0], count, rest);
+  }
+});
+
+t.test('functions and reducers', async (t) => {
+  const { run } = await start(
+    t,
+    'FT.CREATE i SCHEMA n NUMERIC m NUMERIC',
+    'HSET a n -1',
+    'HSET b n 4',
+  );
+  const reduced =
+    'REDUCE MIN 1 @r AS min REDUCE MAX 1 @r AS max REDUCE AVG 1 @m AS none REDUCE FIRST_VALUE 3 @n BY @r AS first';
+  t.strictSame(await run(`FT.AGGREGATE i * APPLY sqrt(@n) AS r GROUPBY 0 ${reduced}`), [
+    1,
+    ['min', '2', 'max', '2', 'first', '4'],
+  ]);
+  for (const [expression, value] of [
+    ['timefmt(month(1700000000))', '2023-11-01T00:00:00Z'],
+    ['upper("é")', 'É'],
+    ['lower("É")', 'é'],
+    ['-1/0', '-inf'],
+  ]) {
+    t.strictSame(await run(`FT.AGGREGATE i * APPLY ${expression} AS x LIMIT 0 1`), [
+      1,
+      ['x', value],
+    ]);
+  }
+});
+
+t.test('words and tags match as a reader expects', async (t) => {
+  const { keys } = await start(
+    t,
+    'FT.CREATE i SCHEMA title TEXT WITHSUFFIXTRIE notes TEXT kind TAG',
+    "HSET a title 'well-known café' kind Éclair",
+    "HSET b title 'well done' notes 'known clown'",
+    'HSET c title well',
+  );
+  for (const [query, found] of [
+    ['well-known', 'a,b'],
+    ['@title:well-known', 'a'],
+    ['well -well-known', 'c'],
+    ['well -known', 'c'],
+    ['well-(known)', 'c'],
+    ['%cafe%', 'a'],
+    ['*own', 'a,b'],
+    ['@kind:{éCLAIR}', 'a'],
+    ['@kind:{écl*}', 'a'],
+  ]) {
+    t.equal(await keys(query), found, query);
+  }
+});
+
+t.test('the FILTER of an index compares numeric fields as numbers', async (t) => {
+  const { keys } = await start(
+    t,
+    `FT.CREATE i FILTER '@price>@cost && startswith(concat(@cost),"0")' SCHEMA price NUMERIC cost NUMERIC`,
+    'HSET a price 010 cost 09',
+    'HSET b price 09 cost 010',
+  );
+  t.equal(await keys('*'), 'a');
+});
+
+t.test('FT.HYBRID puts the nearest vector first, and drops no rows', async (t) => {
+  const { run } = await startAfter(t, [
+    `FT.CREATE i SCHEMA body TEXT n NUMERIC v ${vectorField('FLOAT32', 'IP', 1)}`,
+    ...Array.from({ length: 12 }, (_, i) => `HSET k${i} v <${i / 16}>`),
+    'HSET k11 n 1',
+  ]);
+  const keys = async (combine: string, stages = '') => {
+    const rest = `COMBINE ${combine} LOAD 1 @__key ${stages} PARAMS 2 q <1>`;
+    return column(await run(`FT.HYBRID i SEARCH none VSIM @v $q KNN 2 K 12 ${rest}`), '__key');
+  };
+  const linear = 'LINEAR 4 ALPHA 0.3 BETA 0.7';
+  t.strictSame(await keys(linear, 'LIMIT 0 2'), ['k11', 'k10']);
+  t.strictSame(await keys('FUNCTION 2 EXPR @__search_score+@__vector_score', 'LIMIT 0 2'), [
+    'k11',
+    'k10',
+  ]);
+  t.strictSame(await keys(linear, 'APPLY @n*2 AS x LIMIT 0 2'), ['k11', 'k10']);
+  t.strictSame(await keys(linear, 'SORTBY 1 @__score FILTER @n==1'), ['k11']);
 });

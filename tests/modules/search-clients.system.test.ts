@@ -121,7 +121,12 @@ async function useNodeRedis(t, client) {
   t.equal(await ft.create('bikes', schema, { ON: 'HASH', PREFIX: 'bike:' }), 'OK');
   for (const [key, fields] of BIKES) await client.hSet(key, fields);
   t.strictSame(await ft._list(), ['bikes']);
-  t.matchStrict(await ft.info('bikes'), { index_name: 'bikes', attributes: { length: 4 } });
+  t.matchStrict(await ft.info('bikes'), {
+    index_name: 'bikes',
+    num_docs: 4,
+    index_definition: { key_type: 'HASH' },
+    attributes: { length: 4, 0: { attribute: 'kind' } },
+  });
   const SORTBY = { BY: 'price', DIRECTION: 'DESC' };
   t.strictSame(idsOf(await ft.search('bikes', '@kind:{road}', { SORTBY })), [
     2,
@@ -153,6 +158,18 @@ async function useNodeRedis(t, client) {
     { kind: 'road', mean: '1200' },
   ];
   t.matchStrict(await ft.aggregate('bikes', '*', { STEPS }), { results: means });
+  const first = await ft.aggregateWithCursor('bikes', '*', { STEPS, COUNT: 1 });
+  t.matchStrict(
+    [first, await ft.cursorRead('bikes', first.cursor)],
+    means.map((one) => ({ results: [one] })),
+  );
+  const VSIM = { field: '@v', vector: '$q' };
+  const fused = await ft.hybrid('bikes', {
+    SEARCH: { query: 'trike' },
+    VSIM,
+    PARAMS: { q: floats(6, 0) },
+  });
+  t.matchStrict(fused.results, { length: 4, 0: { __key: 'bike:4' } });
   t.matchStrict(await ft.profileAggregate('bikes', '*', { STEPS }), {
     results: { results: means },
   });
@@ -181,17 +198,16 @@ for (const isCluster of [false, true]) {
       });
       await useGlide(t, client).finally(() => client.close());
     });
-  }
 
-  // In RESP3 it expects the maps of Redis, which valkey-search does not send either.
-  t.test(`node-redis on a ${isCluster ? 'cluster' : 'server'}`, async (t) => {
-    const { url } = await startOne(t, isCluster);
-    const client = isCluster
-      ? createCluster({ rootNodes: [{ url }], RESP: 2 })
-      : createClient({ url, RESP: 2 });
-    await client.connect();
-    await useNodeRedis(t, client).finally(() => client.close());
-  });
+    t.test(`node-redis ${where}`, async (t) => {
+      const { url } = await startOne(t, isCluster);
+      const client = isCluster
+        ? createCluster({ rootNodes: [{ url }], RESP: resp })
+        : createClient({ url, RESP: resp });
+      await client.connect();
+      await useNodeRedis(t, client).finally(() => client.close());
+    });
+  }
 }
 
 /** Counts three letters. */
@@ -216,7 +232,8 @@ const nodeRedis4 = createRequire(import.meta.resolve('@langchain/redis'))('redis
 function testStore(name, work) {
   for (const [version, create] of [
     ['node-redis 4', (url) => nodeRedis4.createClient({ url })],
-    ['the latest node-redis', (url) => createClient({ url, RESP: 2 })],
+    ['the latest node-redis', (url) => createClient({ url })],
+    ['the latest node-redis in RESP2', (url) => createClient({ url, RESP: 2 })],
   ]) {
     t.test(`${name} with ${version}`, async (t) => {
       const client = await create((await startOne(t, false)).url).connect();

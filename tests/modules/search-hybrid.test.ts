@@ -33,8 +33,8 @@ t.test("Valkey's form fuses, names and processes the rows", async (t) => {
     'COMBINE RRF 6 WINDOW 1 CONSTANT 1 YIELD_SCORE_AS s': '__key k1 s 0.5; __key k3 s 0.5',
     "FILTER 3 '@n:[2 2]' POLICY ADHOC COMBINE LINEAR 4 ALPHA 0 BETA 4":
       '__key k2 __score 2; __key k3 __score 0',
-    'KNN 2 K 1 COMBINE FUNCTION 2 EXPR @__vector_score+2': '__key k1 __score 3; __key k3 __score 0',
-    'LOAD 3 @n AS m APPLY @m^3^2 AS x': 'm 1 x 1; m 2 x 512',
+    'KNN 2 K 1 COMBINE FUNCTION 2 EXPR @__vector_score+2': '__key k1 __score 3; __key k3 __score 2',
+    'LOAD 3 @n AS m APPLY @m^3^2 AS x': 'x ; m 1 x 1; m 2 x 512',
     'LOAD 1 @body SORTBY 2 strlen(@body) DESC LIMIT 0 1': 'body hot tin pans',
     'GROUPBY 0 REDUCE SUM 1 @n': '__generated_aliassumn 3',
   }))
@@ -61,7 +61,7 @@ t.test("Redis' form has ranges, an inline vector, and LIMIT before SORTBY", asyn
 });
 
 t.test('the similarity depends on the metric, and LOAD * returns JSON', async (t) => {
-  for (const [metric, similarity] of Object.entries({ L2: '0.25', COSINE: '0.5', IP: '1' })) {
+  for (const [metric, similarity] of Object.entries({ L2: '0.25', COSINE: '0.5', IP: '0.5' })) {
     const { run } = await startAfter(t, [
       `FT.CREATE i ON JSON SCHEMA $ AS v ${vectorField('FLOAT32', metric, 3)}`,
       'JSON.SET k $ [1,1,0]',

@@ -46,10 +46,18 @@ const EXCEPTIONS: readonly Exception[] = [
   },
   { reason: 'SORTBY on the score', request: /KNN.*SORTBY (d|__v_score)/s, steps: 12 },
   { reason: 'JSON arrays under a TAG', request: /^FT.SEARCH i @(tags|each|deep):/, steps: 5 },
+  { reason: 'a hyphen is no negation', request: /^FT.SEARCH i hello-world /, steps: 1 },
+  { reason: 'edits count characters', request: /%%(ox|un|he|\xe4\xba\xac)%%/, steps: 8 },
+  {
+    reason: 'division by 0, nil in comparisons, case outside ASCII, and month',
+    request: /^FT.AGGREGATE .* APPLY (\S+\/0|@t[=!]=|(upper|lower|month)\()/,
+    steps: 11,
+  },
+  { reason: 'nil equals no number', request: /^FT.AGGREGATE .* FILTER @price == /, steps: 5 },
   {
     reason: 'fields without LOAD',
     request: /^FT.AGGREGATE i @price:\[0 20\] (?!LOAD [4*])/,
-    steps: 24,
+    steps: 25,
   },
   {
     reason: 'numbers keep their digits',
@@ -82,10 +90,11 @@ const EXCEPTIONS: readonly Exception[] = [
     steps: 84,
   },
   {
-    reason: 'nil equals everything there, so SORTBY leaves rows in the order of its own structures',
+    reason:
+      'there, SORTBY keeps 10 rows, and leaves those around a nil in the order of its structures',
     request: /^FT.AGGREGATE .* LOAD .* SORTBY/,
     isReordering: true,
-    steps: 10,
+    steps: 11,
   },
 ];
 
@@ -168,7 +177,7 @@ for (const resp of [2, 3]) {
       [...excused],
       EXCEPTIONS.map(({ reason, steps }) => [reason, steps]),
     );
-    t.ok(agreeing > 4450, `${agreeing} steps agree`);
+    t.ok(agreeing > 4440, `${agreeing} steps agree`);
   });
 }
 

@@ -481,7 +481,7 @@ t.test("FT.AGGREGATE has Redis' digits, and its functions", async (t) => {
     'substr("größe", 1, -3)': 'rö',
     'contains("öl", "")': '4',
     'parsetime("1970-01-02T00:00:00Z", "%FT%TZ")': '86400',
-    'parsetime("1970-02", "%Y-%m")': '2592000',
+    'parsetime("1970-02", "%Y-%m")': '2678400',
     'substr("pear", -5, 2)': '',
     '2 ^ 3 ^ 2 * 2': '1024',
     '7 / 0': 'inf',

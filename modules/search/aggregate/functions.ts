@@ -1,5 +1,6 @@
 /** The operators and functions of expressions. An argument of the wrong type makes the result nil. */
-import { failure, lowerAscii, upperAscii } from '../syntax/arguments.js';
+import { failure } from '../syntax/arguments.js';
+import { lowerCase, upperCase } from '../text/characters.js';
 import { dayOfYear, formatTime, ISO_FORMAT, parseTime } from './time.js';
 import { asNumber, asText, compare, isTrue, type RowValue } from './values.js';
 
@@ -43,7 +44,7 @@ export const OPERATORS: OperatorTable = [
   { '+': arithmetic((a, b) => a + b), '-': arithmetic((a, b) => a - b) },
   {
     '*': arithmetic((a, b) => a * b),
-    '/': arithmetic((a, b) => (b === 0 ? NaN : a / b)),
+    '/': arithmetic((a, b) => a / b),
     '^': arithmetic(power),
   },
 ];
@@ -88,6 +89,7 @@ function ofTexts(
   return {
     minArguments: min,
     maxArguments: max,
+    takesStrings: true,
     run: (values) =>
       values.every((one) => one !== undefined) ? run(...values.map(asText)) : undefined,
   };
@@ -98,7 +100,7 @@ function dateOf(seconds: RowValue): Date | undefined {
   return Number.isNaN(date.getTime()) ? undefined : date;
 }
 
-export function ofDate(run: (date: Date) => number): ExpressionFunction {
+function ofDate(run: (date: Date) => number): ExpressionFunction {
   return ofNumber((seconds) => {
     const date = dateOf(seconds);
     return date && run(date);
@@ -149,21 +151,20 @@ export const FUNCTIONS: ReadonlyMap<string, ExpressionFunction> = new Map(
     sqrt: ofNumber(Math.sqrt),
     exists: { minArguments: 1, maxArguments: 1, run: ([value]) => Number(value !== undefined) },
     strlen: ofTexts(1, 1, (text) => text.length),
-    upper: ofTexts(1, 1, upperAscii),
-    lower: ofTexts(1, 1, lowerAscii),
+    upper: { ...ofTexts(1, 1, upperCase), growth: 4 },
+    lower: { ...ofTexts(1, 1, lowerCase), growth: 4 },
     startswith: ofTexts(2, 2, (text, start) => Number(text.startsWith(start))),
     contains: ofTexts(2, 2, occurrences),
     concat: ofTexts(0, MAX_CONCATENATED, concatenated),
     substr: { minArguments: 3, maxArguments: 3, run: substring },
     timefmt: { minArguments: 1, maxArguments: 2, growth: 256, run: timeText },
-    parsetime: { ...ofTexts(2, 2, (text, format) => parseTime(text, format, 1)), growth: 64 },
+    parsetime: { ...ofTexts(2, 2, (text, format) => parseTime(text, format)), growth: 64 },
     year: ofDate((date) => date.getUTCFullYear()),
     monthofyear: ofDate((date) => date.getUTCMonth()),
     dayofmonth: ofDate((date) => date.getUTCDate()),
     dayofweek: ofDate((date) => date.getUTCDay()),
     dayofyear: ofDate(dayOfYear),
-    // As in valkey-search, this is the day before the first of the month. It is the same for all times in a month.
-    month: ofDate((date) => new Date(date.setUTCDate(0)).setUTCHours(0, 0, 0) / 1000),
+    month: ofDate((date) => new Date(date.setUTCDate(1)).setUTCHours(0, 0, 0) / 1000),
     day: roundedDown(86_400),
     hour: roundedDown(3600),
     minute: roundedDown(60),

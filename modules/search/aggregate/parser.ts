@@ -65,8 +65,6 @@ export interface AggregatePlan {
 
 export const SCORE_NAME = '__score';
 export const KEY_NAME = '__key';
-/** Without MAX, SORTBY keeps so many rows, as in valkey-search. */
-export const DEFAULT_SORT_MAX = 10;
 const MAX_STAGES = 1000;
 const MAX_COLUMNS = 10_000;
 
@@ -308,7 +306,7 @@ export class AggregateParser implements ExpressionContext {
       if (direction !== undefined) left--;
       keys.push({ expression, isDescending: direction === 'DESC' });
     }
-    const max = words.accept('MAX') ? words.count() : DEFAULT_SORT_MAX;
+    const max = words.accept('MAX') ? words.count() : Infinity;
     return { kind: 'sort', keys, max, cost: this.cost };
   }
 

@@ -1,7 +1,7 @@
 /** The functions of REDUCE. */
 
 import { TextSet } from '../../../protocol/bytes/text-map.js';
-import { asNumber, compare, type RowValue } from './values.js';
+import { asNumber, compare, isMissing, type RowValue } from './values.js';
 
 /** A longer state is merged in slices, so it must be a plain list of values. */
 export const MAX_STATE_SLICE = 1024;
@@ -65,19 +65,14 @@ export class Distinct implements Accumulator {
 class Extreme implements Accumulator {
   private readonly sign: 1 | -1;
   private value: RowValue;
-  /** No number replaces a leading NaN. The later values still count if the rows of another shard come first. */
-  private afterNaN: Extreme | undefined;
 
   constructor(sign: 1 | -1) {
     this.sign = sign;
   }
 
   add(value: RowValue): void {
-    if (this.value === undefined || compare(value, this.value) * this.sign > 0) this.value = value;
-    else if (Number.isNaN(this.value) && !Number.isNaN(value)) {
-      this.afterNaN ??= new Extreme(this.sign);
-      this.afterNaN.add(value);
-    }
+    if (value === undefined) return;
+    if (isMissing(this.value) || compare(value, this.value) * this.sign > 0) this.value = value;
   }
 
   result(): RowValue {
@@ -85,7 +80,7 @@ class Extreme implements Accumulator {
   }
 
   state(): readonly RowValue[] {
-    return [this.value, this.afterNaN?.value];
+    return [this.value];
   }
 
   merge(values: readonly RowValue[]): void {
@@ -117,7 +112,8 @@ class Statistic implements Accumulator {
   result(): RowValue {
     const { count, kind, sum } = this;
     if (kind === 'deviation') return count < 2 ? 0 : Math.sqrt(this.squares / (count - 1));
-    return kind === 'mean' && count > 0 ? sum / count : sum;
+    if (kind === 'sum') return sum;
+    return count > 0 ? sum / count : undefined;
   }
 
   state(): readonly RowValue[] {

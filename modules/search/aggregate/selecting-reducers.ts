@@ -4,7 +4,7 @@ import { type ArgumentReader, failure } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { Expression } from './expression.js';
 import { type Accumulator, Distinct } from './reducers.js';
-import { asNumber, compare, type RowValue } from './values.js';
+import { asNumber, compare, isMissing, type RowValue } from './values.js';
 
 const MAX_SAMPLE = 1000;
 
@@ -52,8 +52,6 @@ class FirstValue implements Accumulator {
   private readonly by: Expression | undefined;
   private readonly sign: number;
   private first: { readonly value: RowValue; readonly rank: RowValue } | undefined;
-  /** As for MIN and MAX: the best row after a leading rank of NaN. */
-  private afterNaN: FirstValue | undefined;
 
   constructor(by: Expression | undefined, isDescending: boolean) {
     this.by = by;
@@ -67,13 +65,8 @@ class FirstValue implements Accumulator {
   private offer(value: RowValue, rank: RowValue): void {
     const { first } = this;
     const isBefore =
-      rank !== undefined &&
-      (first?.rank === undefined || compare(rank, first.rank) * this.sign < 0);
+      !isMissing(rank) && (isMissing(first?.rank) || compare(rank, first?.rank) * this.sign < 0);
     if (first === undefined || isBefore) this.first = { value, rank };
-    else if (Number.isNaN(first.rank) && !Number.isNaN(rank)) {
-      this.afterNaN ??= new FirstValue(this.by, this.sign < 0);
-      this.afterNaN.offer(value, rank);
-    }
   }
 
   result(): RowValue {
@@ -81,7 +74,7 @@ class FirstValue implements Accumulator {
   }
 
   state(): readonly RowValue[] {
-    return [this.first?.value, this.first?.rank, ...(this.afterNaN?.state() ?? [])];
+    return [this.first?.value, this.first?.rank];
   }
 
   merge(state: readonly RowValue[]): void {

@@ -3,7 +3,7 @@ import { TopK } from '../store/top-k.js';
 import { Cost, type CpuSteps, type WorkBudget } from '../store/work-budget.js';
 import type { Expression } from './expression.js';
 import type { Reducer } from './reducers.js';
-import { compare, type RowValue } from './values.js';
+import { compare, isMissing, type RowValue } from './values.js';
 
 /** Plain data. */
 export interface AggregateRow {
@@ -128,7 +128,8 @@ function rowOrder(keys: readonly SortKey[]): (a: Omit<SortedRow, 'row'>, b: Sort
       const order =
         Number(isMissing(x)) - Number(isMissing(y)) ||
         compare(x, y) * (keys[i]?.isDescending ? -1 : 1);
-      if (order !== 0) return order;
+      // Two missing values give NaN.
+      if (order) return order;
     }
     return a.position - b.position;
   };
@@ -170,8 +171,4 @@ export class Sorting implements RunningStage {
     // Emptied, because this stage stays reachable while the later ones run.
     return sorted.splice(0).map(({ row }) => row);
   }
-}
-
-function isMissing(value: RowValue): boolean {
-  return value === undefined || Number.isNaN(value);
 }

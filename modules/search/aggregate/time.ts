@@ -119,7 +119,7 @@ function readPart(text: string, letter: string): [value: number, length: number]
 }
 
 /** Seconds since 1970; undefined if the text does not begin as the format says. */
-export function parseTime(text: string, format: string, defaultDay: number): number | undefined {
+export function parseTime(text: string, format: string): number | undefined {
   const parts: Record<string, number | undefined> = {};
   let rest = text;
   for (const [token, letter] of expanded(format).matchAll(/%(.)|./gs)) {
@@ -135,6 +135,6 @@ export function parseTime(text: string, format: string, defaultDay: number): num
   const { b, B, d, e, H, I = 0, j, m, M = 0, p, s, S = 0, y, Y, z = 0 } = parts;
   const date = new Date(0);
   const year = Y ?? (y === undefined ? 1900 : y + (y < 69 ? 2000 : 1900));
-  date.setUTCFullYear(year, (m ?? b ?? B ?? 1) - 1, d ?? e ?? j ?? defaultDay);
+  date.setUTCFullYear(year, (m ?? b ?? B ?? 1) - 1, d ?? e ?? j ?? 1);
   return s ?? date.setUTCHours(H ?? (I % 12) + (p === 2 ? 12 : 0), M - z, S) / 1000;
 }

@@ -23,15 +23,19 @@ export function asRoundedText(value: RowValue): string {
   return isWhole ? `${BigInt(value)}` : formatNumber(value, 12);
 }
 
+export function isMissing(value: RowValue): boolean {
+  return value === undefined || Number.isNaN(value);
+}
+
 /** Only what is a number other than 0. */
 export function isTrue(value: RowValue): boolean {
   return (asNumber(value) ?? 0) !== 0;
 }
 
-/** Two strings compare as strings, and so does a number with a string that is none. Nil and NaN equal everything. */
+/** Two strings compare as strings, and so does a number with a string that is none. NaN if either is nil or NaN. */
 export function compare(a: RowValue, b: RowValue): number {
-  if (a === undefined || b === undefined) return 0;
-  if (typeof a === typeof b) return Number(a > b) - Number(a < b);
+  if (a === undefined || b === undefined) return NaN;
+  if (typeof a === typeof b) return a < b ? -1 : a > b ? 1 : a >= b ? 0 : NaN;
   const [x, y] = [asNumber(a), asNumber(b)];
   return x === undefined || y === undefined ? compare(asText(a), asText(b)) : compare(x, y);
 }

@@ -1,17 +1,17 @@
 /** The replies of FT.INFO PRIMARY and FT.INFO CLUSTER, from the counts of each node. */
-import type { IndexCounts } from '../index/info.js';
+import { type IndexCounts, sumOfCounts } from '../index/info.js';
 import type { InfoValue } from '../syntax/replies.js';
 
 const bulk = (value: number | string): InfoValue => ({ bulk: String(value) });
 
 export function primaryInfo(name: string, counts: readonly IndexCounts[]): InfoValue[] {
-  const sum = (of: (one: IndexCounts) => number) => counts.reduce((all, one) => all + of(one), 0);
+  const { documents, failures, fields } = sumOfCounts(counts);
   return Object.entries({
     mode: 'PRIMARY',
     index_name: name,
-    num_docs: bulk(sum(({ documents }) => documents)),
-    num_records: bulk(sum(({ fields }) => fields.reduce((all, one) => all + one.documents, 0))),
-    hash_indexing_failures: bulk(sum(({ failures }) => failures)),
+    num_docs: bulk(documents),
+    num_records: bulk(fields.reduce((all, one) => all + one.documents, 0)),
+    hash_indexing_failures: bulk(failures),
   }).flat();
 }
 

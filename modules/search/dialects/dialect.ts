@@ -8,6 +8,7 @@ import type { Database, Emulated, ReplyWriter } from '../../module.js';
 import { type AggregatePlan, parseAggregate } from '../aggregate/parser.js';
 import { rowsReply, rowWriter } from '../aggregate/rows.js';
 import type { AggregateRow } from '../aggregate/stages.js';
+import { asText } from '../aggregate/values.js';
 import type { HybridPlan } from '../hybrid/fusion.js';
 import { parseRedisHybrid, parseValkeyHybrid } from '../hybrid/parser.js';
 import { type CreateGrammar, VALKEY_GRAMMAR } from '../index/create.js';
@@ -35,11 +36,9 @@ import { type PendingReply, writeInfo } from '../syntax/replies.js';
 
 interface InfoParts {
   readonly index: SearchIndex;
-  /** The counts of each server that the reply is about. */
-  readonly counts: readonly IndexCounts[];
+  /** Summed over the servers that the reply is about. */
+  readonly counts: IndexCounts;
   readonly cursors: number;
-  /** The client's library and its version. */
-  readonly library: string;
 }
 
 export interface Dialect {
@@ -68,9 +67,6 @@ export interface Dialect {
 
 export type IndexUse = 'definition' | 'query' | 'explanation';
 
-/** node-redis 4 reports the version of its package `@redis/client`, and may add a tag to its name. */
-const NODE_REDIS_4 = /^node-redis\S* 1\./;
-
 const valkeyRowsReply: Dialect['rowsReply'] = (target, plan, rows) =>
   rowsReply(target, rows, rowWriter(plan));
 
@@ -93,8 +89,7 @@ const VALKEY: Dialect = {
   },
   explain: (query) => explain(query, '*'),
   sumsShards: false,
-  writeInfo: (reply, { index, library }) =>
-    writeInfo(reply, (NODE_REDIS_4.test(library) ? infoForNodeRedis4 : infoOf)(index)),
+  writeInfo: (reply, { counts, index }) => writeInfo(reply, infoOf(index, counts)),
   noSuchIndex: (name, database, use) =>
     // GLIDE expects these words of FT.EXPLAIN.
     use === 'explanation'
@@ -104,6 +99,37 @@ const VALKEY: Dialect = {
   noSuchCursor: (id, isRead) =>
     failure(isRead ? `Cursor not found, id: ${id}` : 'Cursor does not exist'),
 };
+
+/**
+ * node-redis reads these replies of valkey-search as empty, without an error. LangChain numbers new documents from its
+ * `num_docs`, so that must also count the whole cluster.
+ */
+const NODE_REDIS: Dialect = {
+  ...VALKEY,
+  hybridReply: redisHybridReply,
+  sumsShards: true,
+  writeInfo: (reply, { counts, index }) => writeInfo(reply, infoOf(index, counts), true),
+};
+
+const NODE_REDIS_RESP3: Dialect = {
+  ...NODE_REDIS,
+  rowsReply: (target, plan, rows) => redisRowsReply(target, plan, rows, asText),
+  profileReply: redisProfileReply,
+};
+
+const NODE_REDIS_4: Dialect = {
+  ...VALKEY,
+  sumsShards: true,
+  writeInfo: (reply, { counts, index }) => writeInfo(reply, infoForNodeRedis4(index, counts)),
+};
+
+/** Adapts the server's dialect to a client. @param library - Its name, which may end with a tag, and its version. */
+export function dialectFor(dialect: Dialect, library: string, resp: number): Dialect {
+  if (dialect !== VALKEY || !library.startsWith('node-redis')) return dialect;
+  // node-redis 4 reports the version of its package `@redis/client`.
+  if (library.includes(' 1.')) return NODE_REDIS_4;
+  return resp === 3 ? NODE_REDIS_RESP3 : NODE_REDIS;
+}
 
 const REDIS: Dialect = {
   grammar: REDIS_GRAMMAR,

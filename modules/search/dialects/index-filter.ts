@@ -6,7 +6,7 @@ import type { HeapGuard } from '../../../datatypes/heap.js';
 import { compile, type ExpressionContext } from '../aggregate/expression.js';
 import { type BinaryOperator, comparisons } from '../aggregate/functions.js';
 import { KEY_NAME } from '../aggregate/parser.js';
-import { asNumber, compare } from '../aggregate/values.js';
+import { asNumber, compare, type RowValue } from '../aggregate/values.js';
 import { fieldNamed, findField, type Schema } from '../index/schema.js';
 import type { KeyTest } from '../index/search-index.js';
 import {
@@ -40,11 +40,17 @@ export function compileIndexFilter(schema: Schema, heap: HeapGuard): KeyTest | n
   const { filter } = schema;
   if (filter === undefined) return null;
   const identifiers: (string | null)[] = [];
+  // Each value has two columns: as it is stored, and as a number if it is one.
+  const textColumn = (name: string) => {
+    const identifier = identifierOf(schema, name);
+    if (!identifiers.includes(identifier)) identifiers.push(identifier);
+    return 2 * identifiers.indexOf(identifier);
+  };
   const context: ExpressionContext = {
-    columnOf(name) {
-      const identifier = identifierOf(schema, name);
-      if (!identifiers.includes(identifier)) identifiers.push(identifier);
-      return identifiers.indexOf(identifier);
+    columnOf: (name) => textColumn(name) + Number(findField(schema, name)?.type === 'NUMERIC'),
+    storedText(name) {
+      const column = textColumn(name);
+      return (values) => values[column];
     },
     parameters: new Map(),
     maxBytes: Infinity,
@@ -55,7 +61,11 @@ export function compileIndexFilter(schema: Schema, heap: HeapGuard): KeyTest | n
   };
   const condition = explained('Bad arguments for FILTER: ', () => compile(filter, context));
   return (key, source) => {
-    const values = identifiers.map((one) => (one === null ? key : source.firstValue(one)));
+    const values: RowValue[] = [];
+    for (const identifier of identifiers) {
+      const text = identifier === null ? key : source.firstValue(identifier);
+      values.push(text, asNumber(text) ?? text);
+    }
     try {
       return isTrueInRedis(condition(values));
     } catch (error) {

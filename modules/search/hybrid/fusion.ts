@@ -44,11 +44,10 @@ export interface HybridPlan {
 
 export type RankedRow = Ranked & AggregateRow;
 
-/** The similarity of IP grows with the distance, as valkey-search documents it. */
 const SIMILARITIES: Readonly<Record<VectorField['metric'], (distance: number) => number>> = {
   L2: (distance) => 1 / (1 + distance),
   COSINE: (distance) => 1 - distance / 2,
-  IP: (distance) => (1 + distance) / 2,
+  IP: (distance) => 1 - distance / 2,
 };
 
 /** Runs one of the two queries on this server. */

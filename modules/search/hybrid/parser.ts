@@ -151,7 +151,12 @@ function formulaOf(
     throw failure(`\`${name}\` is not the score of SEARCH or VSIM`);
   };
   const expression = optionValue('EXPR', () => compile(text, { ...context, columnOf }));
-  return (search, vector) => asNumber(expression([search?.score, vector?.score])) ?? 0;
+  // A missing score is nil at first, so that `exists` can test for it.
+  return (search, vector) =>
+    asNumber(
+      expression([search?.score, vector?.score]) ??
+        expression([search?.score ?? 0, vector?.score ?? 0]),
+    ) ?? 0;
 }
 
 /** The defaults apply only together. */

@@ -26,6 +26,8 @@ export interface ScoreNames {
 
 /** The key and the scores are the first columns. The scores are `YIELDED`, and the fusion fills them in. */
 abstract class HybridStages extends RedisAggregateParser {
+  /** The default LIMIT applies instead, after all stages. */
+  protected override readonly defaultSortMax = Infinity;
   private readonly scoreNames: readonly string[];
   private hasLoad = false;
 
@@ -48,7 +50,9 @@ abstract class HybridStages extends RedisAggregateParser {
   }
 
   /** Applies the dialect's rules to the stages as they were written. */
-  protected abstract arranged(stages: readonly AggregateStage[]): readonly AggregateStage[];
+  protected arranged(stages: readonly AggregateStage[]): readonly AggregateStage[] {
+    return stages;
+  }
 
   override parse(): AggregatePlan {
     const plan = super.parse();
@@ -101,15 +105,6 @@ export class ValkeyHybridStages extends HybridStages {
   override operand(text: string): Expression {
     return this.expressionOrName(text);
   }
-
-  /** APPLY drops a row for which it has no value. */
-  protected arranged(stages: readonly AggregateStage[]): AggregateStage[] {
-    return stages.flatMap((stage): AggregateStage[] => {
-      if (stage.kind !== 'apply') return [stage];
-      const expression: Expression = (values) => Number(values[stage.column] !== undefined);
-      return [stage, { kind: 'filter', expression, cost: 0 }];
-    });
-  }
 }
 
 export class RedisHybridStages extends HybridStages {
@@ -120,7 +115,7 @@ export class RedisHybridStages extends HybridStages {
   }
 
   /** The documented syntax has LIMIT before SORTBY, although it applies to the sorted rows. */
-  protected arranged(stages: readonly AggregateStage[]): readonly AggregateStage[] {
+  protected override arranged(stages: readonly AggregateStage[]): readonly AggregateStage[] {
     const [first, second, ...others] = stages;
     return first?.kind === 'limit' && second?.kind === 'sort' ? [second, first, ...others] : stages;
   }

@@ -8,7 +8,7 @@ import type { CpuSteps } from '../store/work-budget.js';
 import { trimBlanks } from '../syntax/arguments.js';
 import { parseNumber } from '../syntax/numbers.js';
 import type { WordSink } from '../text/analyzer.js';
-import { isValidText } from '../text/characters.js';
+import { foldLetters, isValidText } from '../text/characters.js';
 import type { MatchingRules } from '../text/matching-rules.js';
 import { VectorLists } from '../vector/lists.js';
 import type { DocumentReader } from './document-readers.js';
@@ -61,8 +61,8 @@ export class NumericFieldIndex implements FieldIndex {
   }
 }
 
-export function foldTag(field: TagField, tag: string, rules: MatchingRules): string {
-  return field.isCaseSensitive ? tag : rules.foldTag(tag);
+export function foldTag(field: TagField, tag: string): string {
+  return field.isCaseSensitive ? tag : foldLetters(tag);
 }
 
 /** Tests the parts of a value between its separators, one by one: there may be millions. */
@@ -87,10 +87,8 @@ export class TagFieldIndex implements FieldIndex {
   readonly terms: InvertedIndex;
   readonly sortValues: SortValues;
   private readonly field: TagField;
-  private readonly rules: MatchingRules;
 
   constructor(keyspace: Keyspace, field: TagField, rules: MatchingRules) {
-    this.rules = rules;
     this.terms = new InvertedIndex(keyspace, 1);
     this.sortValues = new SortValues(keyspace, field, rules.rowValueForm);
     this.field = field;
@@ -101,13 +99,13 @@ export class TagFieldIndex implements FieldIndex {
   }
 
   update(document: number, source: DocumentReader | null): boolean {
-    const { field, rules, sortValues, terms } = this;
+    const { field, sortValues, terms } = this;
     const values = source?.values(field.identifier) ?? [];
     const hasTags = values.some((value) => somePart(field, value, (part) => part !== ''));
     let tag = '';
     const read = (sink: WordSink) => {
       const add = (part: string) => {
-        tag = foldTag(field, part, rules);
+        tag = foldTag(field, part);
         if (tag !== '') sink.addWord(tag);
         return false;
       };

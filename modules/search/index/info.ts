@@ -32,18 +32,34 @@ export function countsOf(index: SearchIndex): IndexCounts {
   };
 }
 
-const bulk = (value: string | number): InfoValue => ({ bulk: String(value) });
-const flag = (isSet: boolean) => (isSet ? '1' : '0');
-const pairs = (record: Record<string, InfoValue>): InfoValue[] => Object.entries(record).flat();
-
-/** Names and values, in turns. */
-export function infoOf(index: SearchIndex): InfoValue[] {
-  return pairs(infoRecord(index));
+export function sumOfCounts(shards: readonly IndexCounts[]): IndexCounts {
+  const sum = (of: (one: IndexCounts) => number | undefined) =>
+    shards.reduce((total, one) => total + (of(one) ?? 0), 0);
+  return {
+    fields: (shards[0]?.fields ?? []).map((_, i) => ({
+      documents: sum((one) => one.fields[i]?.documents),
+      bytes: sum((one) => one.fields[i]?.bytes),
+    })),
+    documents: sum((one) => one.documents),
+    occurrences: sum((one) => one.occurrences),
+    terms: sum((one) => one.terms),
+    failures: sum((one) => one.failures),
+    backfills: sum((one) => one.backfills),
+    keys: sum((one) => one.keys),
+    unscannedKeys: sum((one) => one.unscannedKeys),
+  };
 }
 
-function infoRecord(index: SearchIndex) {
+const bulk = (value: string | number): InfoValue => ({ bulk: String(value) });
+const flag = (isSet: boolean) => (isSet ? '1' : '0');
+const pairs = (record: Record<string, InfoValue>): InfoValue => ({ pairs: record });
+
+export function infoOf(index: SearchIndex, counts: IndexCounts): InfoValue {
+  return pairs(infoRecord(index, counts));
+}
+
+function infoRecord(index: SearchIndex, counts: IndexCounts) {
   const { schema } = index;
-  const counts = countsOf(index);
   const { backfills, fields, keys, unscannedKeys } = counts;
   return {
     index_name: schema.name,
@@ -89,7 +105,7 @@ function infoRecord(index: SearchIndex) {
  * node-redis 4 reads the reply by position, and throws at that of valkey-search. So it gets the same fields in the
  * places where it looks, with 0 for figures that this module does not keep. Reading by name gives what it always does.
  */
-export function infoForNodeRedis4(index: SearchIndex): InfoValue[] {
+export function infoForNodeRedis4(index: SearchIndex, counts: IndexCounts): InfoValue {
   const {
     attributes,
     hash_indexing_failures,
@@ -99,7 +115,7 @@ export function infoForNodeRedis4(index: SearchIndex): InfoValue[] {
     num_records,
     num_terms,
     ...others
-  } = infoRecord(index);
+  } = infoRecord(index, counts);
   const zeros = (names: string) =>
     Object.fromEntries(names.split(' ').map((name) => [name, bulk(0)]));
   return pairs({

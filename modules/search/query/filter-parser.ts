@@ -44,6 +44,7 @@ const OPERATORS = '()|@-';
 /** The characters that must be escaped in a text. */
 const RESERVED = '{}[]:;$';
 const NUMBER = /[+-]?inf|[\d.e+-]*/iy;
+const HYPHEN = /(?<=[\w\x80-\xff])-[\w\x80-\xff]/y;
 const VECTOR_RANGE = /\s*VECTOR_RANGE\s[^\]]*\]/iy;
 /** From an apostrophe to the next one that ends a word. */
 const QUOTED = /'(?:\\.|[^\\'])*(?:'(?=[\w\x80-\xff])(?:\\.|[^\\'])*)*'(?![\w\x80-\xff])/sy;
@@ -328,7 +329,7 @@ export class FilterParser {
     // Without PARAMS, `{$usd}` is a tag, as it is in valkey-search.
     const isParameter = parameters.has(written.slice(1)) || /^.[a-z_]\w*$/i.test(written);
     if (written.startsWith('$') && parameters.size > 0 && isParameter) throw NO_PARAMETERS;
-    const text = foldTag(field, trimBlanks(unescaped(untrimmed)), this.context.analyzer.rules);
+    const text = foldTag(field, trimBlanks(unescaped(untrimmed)));
     const marks = written.replace(/\\./gs, '_');
     if (marks.endsWith('**')) throw failure(`Tag string \`${written}\` ends with multiple *.`);
     if (!marks.endsWith('*')) return { form: 'exact', text };
@@ -371,9 +372,14 @@ export class FilterParser {
   protected isAtEndOfText(): boolean {
     return (
       isBlank(this.text.charCodeAt(this.at)) ||
-      OPERATORS.includes(this.char) ||
+      (OPERATORS.includes(this.char) && !this.isAtHyphen()) ||
       this.text.startsWith('=>', this.at)
     );
+  }
+
+  /** Whether this is a minus between two words, which is punctuation as it is in documents. */
+  protected isAtHyphen(): boolean {
+    return this.match(HYPHEN) !== undefined;
   }
 
   /** Passes over the punctuation between terms. */
@@ -428,21 +434,17 @@ export class FilterParser {
     return [];
   }
 
-  protected node(
-    form: TermNode['form'],
-    text: string,
-    distance = 0,
-    fields = this.fields ?? this.defaultFields,
-  ): QueryNode {
+  protected node(form: TermNode['form'], text: string, distance = 0): QueryNode {
+    const fields = this.fields ?? this.defaultFields;
     return this.counted({ kind: 'word', form, text, distance, fields });
   }
 
-  /** Without `@field:`, it is looked for in the fields that have WITHSUFFIXTRIE. */
+  /** One of its fields must have WITHSUFFIXTRIE, which lists the words of all fields. */
   protected suffix(text: string, isInfix: boolean): QueryNode {
-    const fields = textFields(this.context.schema)
-      .filter(({ alias, hasSuffixes }) => hasSuffixes && (this.fields?.includes(alias) ?? true))
-      .map(({ alias }) => alias);
-    if (fields.length === 0) {
+    const isSupported = textFields(this.context.schema).some(
+      ({ alias, hasSuffixes }) => hasSuffixes && (this.fields?.includes(alias) ?? true),
+    );
+    if (!isSupported) {
       throw failure(
         this.fields === null
           ? 'No fields support suffix search'
@@ -450,7 +452,7 @@ export class FilterParser {
       );
     }
     if (isInfix) throw failure('Unsupported query operation');
-    return this.node('suffix', text, 0, fields);
+    return this.node('suffix', text);
   }
 
   /** Consumes a run of one character, and returns its length. */

@@ -6,7 +6,6 @@ import {
   AggregateParser,
   type AggregatePlan,
   bare,
-  DEFAULT_SORT_MAX,
   isField,
   KEY_NAME,
   type RowColumn,
@@ -32,6 +31,8 @@ export class RedisAggregateParser extends AggregateParser {
   override readonly operators = REDIS_OPERATORS;
   override readonly functions = REDIS_FUNCTIONS;
   override readonly isTrue = isTrueInRedis;
+  /** The rows that the last SORTBY keeps if the request gives no number. */
+  protected readonly defaultSortMax: number = 10;
   /** After a GROUPBY: the columns that it has dropped, or that were never loaded, cannot be used. */
   private grouped: TextSet<string> | null = null;
   /** Whether the last SORTBY has MAX. */
@@ -61,7 +62,7 @@ export class RedisAggregateParser extends AggregateParser {
     return {
       ...plan,
       stages: plan.stages.map((stage) =>
-        stage === unsized ? { ...stage, max: DEFAULT_SORT_MAX } : stage,
+        stage === unsized ? { ...stage, max: this.defaultSortMax } : stage,
       ),
       columns: [
         ...plan.columns.map((one, i) => ({

@@ -9,9 +9,7 @@ import {
   FUNCTIONS,
   OPERATORS,
   type OperatorTable,
-  ofDate,
 } from '../aggregate/functions.js';
-import { parseTime } from '../aggregate/time.js';
 import {
   asNumber,
   asText,
@@ -24,7 +22,6 @@ import { failure, lowerAscii } from '../syntax/arguments.js';
 import { charactersOf, lowerCase, skipCharacters, upperCase } from '../text/characters.js';
 
 const BY_SYMBOL: Readonly<Record<string, BinaryOperator>> = Object.assign({}, ...OPERATORS, {
-  '/': arithmetic((a, b) => a / b),
   '%': arithmetic((a, b) => a % b),
 });
 
@@ -49,12 +46,12 @@ function calculation(symbol: string): BinaryOperator {
   return (a, b) => calculate(operandOf(a), operandOf(b));
 }
 
-/** Nil equals nothing, and is neither above nor below anything. A number can only be ordered against a number. */
+/** A number can only be ordered against a number. */
 function comparison(symbol: string): BinaryOperator {
   const holds = BY_SYMBOL[symbol] as BinaryOperator;
   const isOrdering = /[<>]/.test(symbol);
   return (a, b) => {
-    if (a === undefined || b === undefined) return Number(symbol === '!=');
+    if (a === undefined || b === undefined) return holds(a, b);
     return isOrdering && (typeof a === 'number' || typeof b === 'number')
       ? holds(operandOf(a), operandOf(b))
       : holds(a, b);
@@ -156,11 +153,6 @@ function timeText(values: readonly RowValue[]): RowValue {
   return shared('timefmt').run(values) || undefined;
 }
 
-/** Without a day in the format, the result is the day before the first of the month. */
-function parsedTime(text: string, format: RowValue): RowValue {
-  return format === undefined ? format : parseTime(text, textOf(format), 0);
-}
-
 /** Cuts at each of the separators, takes the characters of `strip` from both ends of the parts, and drops empty ones. */
 function split(text: string, separators: RowValue = ',', strip: RowValue = ' '): string[] {
   const cuts = new Set(charactersOf(textOf(separators)));
@@ -187,20 +179,15 @@ function matchedTerms([words, max]: readonly RowValue[]): RowValue {
 
 const BY_NAME: ReadonlyMap<string, ExpressionFunction> = new Map([
   ...named('abs ceil floor exp log log2 sqrt', (name) => mathematical(shared(name))),
-  ...named('year monthofyear dayofmonth dayofweek dayofyear day hour minute', (name) =>
+  ...named('year month monthofyear dayofmonth dayofweek dayofyear day hour minute', (name) =>
     calendrical(shared(name)),
   ),
-  ...named('strlen startswith contains', (name) => needingStrings(shared(name), 0, 1)),
+  ...named('strlen startswith contains parsetime', (name) => needingStrings(shared(name), 0, 1)),
   ['exists', shared('exists')],
-  [
-    'month',
-    calendrical(ofDate((date) => new Date(date.setUTCDate(1)).setUTCHours(0, 0, 0) / 1000)),
-  ],
   [
     'timefmt',
     { ...needingStrings({ ...shared('timefmt'), run: timeText }, 1), takesStrings: false },
   ],
-  ['parsetime', needingStrings({ ...ofText(2, 2, parsedTime), growth: 64 }, 0, 1)],
   ['geodistance', taking(2, 4, geoDistance)],
   ['format', { ...taking(1, 50, formatted), takesStrings: true, growth: 32 }],
   ['upper', changingCase(upperCase)],

@@ -221,6 +221,11 @@ export class RedisFilterParser extends FilterParser {
     if (this.fields?.some((alias) => !this.isUnknown(alias))) super.checkTextFields();
   }
 
+  /** In Redis, `well-known` means `well -known`. */
+  protected override isAtHyphen(): boolean {
+    return false;
+  }
+
   protected override textOperand(): QueryNode[] {
     const words = () => {
       const isPlain = this.dialect === 1 && this.char !== '"';
@@ -270,7 +275,7 @@ export class RedisFilterParser extends FilterParser {
   }
 
   protected override tag(field: TagField, written: string, untrimmed: string): TagPattern {
-    const fold = (text: string) => foldTag(field, trimBlanks(text), this.rules);
+    const fold = (text: string) => foldTag(field, trimBlanks(text));
     const isEmptyParameter = /^\$\w+$/.test(written) && this.resolved(written) === '';
     if (written === '""' || written === "''" || isEmptyParameter) {
       this.hasEmptyTag = true;

@@ -51,34 +51,24 @@ function attributeOf(field: Field, resp: number): ReplyTree {
   return resp === 3 ? mapOf({ ...pairs, flags }) : [...Object.entries(pairs).flat(), ...flags];
 }
 
-/**
- * The fields up to `stopwords_list` are in the places where node-redis 4 looks for them.
- *
- * @param shards - The counts of this server, or of each primary of a cluster.
- */
+/** The fields up to `stopwords_list` are in the places where node-redis 4 looks for them. */
 export function writeRedisInfo(
   reply: ReplyWriter,
   schema: Schema,
-  shards: readonly IndexCounts[],
+  counts: IndexCounts,
   cursors: number,
 ): void {
-  const sum = (of: (one: IndexCounts) => number) =>
-    shards.reduce((total, one) => total + of(one), 0);
+  const { backfills, documents, failures, fields, keys, terms, unscannedKeys } = counts;
   const ofFields = (
     of: (usage: IndexCounts['fields'][number], field: Field | undefined) => number,
-  ) =>
-    sum(({ fields }) => fields.reduce((total, usage, i) => total + of(usage, schema.fields[i]), 0));
+  ) => fields.reduce((total, usage, i) => total + of(usage, schema.fields[i]), 0);
   const megabytes = (isVector: boolean) => ({
     double:
       ofFields(({ bytes }, field) => ((field?.type === 'VECTOR') === isVector ? bytes : 0)) /
       MEGABYTE,
   });
-  const [documents, records, failures] = [
-    sum((one) => one.documents),
-    ofFields((one) => one.documents),
-    sum((one) => one.failures),
-  ];
-  const unscanned = sum((one) => one.unscannedKeys) / (sum((one) => one.keys) || 1);
+  const records = ofFields((one) => one.documents);
+  const unscanned = unscannedKeys / (keys || 1);
   const hasOwnStopWords = !isSameWords(schema.stopWords, DEFAULT_TEXT_OPTIONS.stopWords);
   writeTree(
     reply,
@@ -96,7 +86,7 @@ export function writeRedisInfo(
       attributes: schema.fields.map((field) => attributeOf(field, reply.resp)),
       num_docs: documents,
       max_doc_id: documents,
-      num_terms: sum((one) => one.terms),
+      num_terms: terms,
       num_records: records,
       inverted_sz_mb: megabytes(false),
       vector_index_sz_mb: megabytes(true),
@@ -105,10 +95,7 @@ export function writeRedisInfo(
       records_per_doc_avg: { double: records / (documents || 1) },
       ...zeros('bytes_per_record_avg offsets_per_term_avg offset_bits_per_record_avg'),
       hash_indexing_failures: failures,
-      indexing: Math.min(
-        sum((one) => one.backfills),
-        1,
-      ),
+      indexing: Math.min(backfills, 1),
       percent_indexed: { double: Math.max(1 - unscanned, 0) },
       gc_stats: mapOf(zeros(GC_FIGURES)),
       cursor_stats: mapOf({

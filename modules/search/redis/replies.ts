@@ -121,12 +121,17 @@ export function redisSearchReply(
   return resultsReply(target, total, hits, parts);
 }
 
-function writeRow(reply: ReplyWriter, { columns }: AggregatePlan, row: AggregateRow): void {
+function writeRow(
+  reply: ReplyWriter,
+  { columns }: AggregatePlan,
+  row: AggregateRow,
+  textOf = asRoundedText,
+): void {
   const values = shownValues(columns, row);
   reply.map(values.size);
   for (const [name, value] of values) {
     reply.latin1(name);
-    writeValue(reply, value, asRoundedText);
+    writeValue(reply, value, textOf);
   }
 }
 
@@ -134,9 +139,10 @@ export function redisRowsReply(
   target: ReplyTarget,
   plan: AggregatePlan,
   rows: readonly AggregateRow[],
+  textOf = asRoundedText,
 ): CpuSteps<PendingReply> {
   return resultsReply(target, rows.length, rows, [
-    ['extra_attributes', (reply, row) => writeRow(reply, plan, row)],
+    ['extra_attributes', (reply, row) => writeRow(reply, plan, row, textOf)],
   ]);
 }
 

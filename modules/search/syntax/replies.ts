@@ -7,7 +7,12 @@ export type PendingReply = (reply: ReplyWriter) => void;
 export const OK: PendingReply = (reply) => reply.ok();
 
 /** A string is sent as a simple string, a number as an integer. */
-export type InfoValue = string | number | { readonly bulk: string } | readonly InfoValue[];
+export type InfoValue =
+  | string
+  | number
+  | { readonly bulk: string }
+  | { readonly pairs: Readonly<Record<string, InfoValue>> }
+  | readonly InfoValue[];
 
 /** As a simple string, unless it has a line end. */
 export function writeName(reply: ReplyWriter, name: string): void {
@@ -15,12 +20,15 @@ export function writeName(reply: ReplyWriter, name: string): void {
   else reply.simple(name);
 }
 
-export function writeInfo(reply: ReplyWriter, info: InfoValue): void {
+/** @param hasMaps - Whether pairs are a map in RESP3, instead of an array. */
+export function writeInfo(reply: ReplyWriter, info: InfoValue, hasMaps = false): void {
   if (typeof info === 'string') writeName(reply, info);
   else if (typeof info === 'number') reply.integer(info);
   else if ('bulk' in info) reply.latin1(info.bulk);
   else {
-    reply.array(info.length);
-    for (const one of info) writeInfo(reply, one);
+    const items = 'pairs' in info ? Object.entries(info.pairs).flat() : info;
+    if ('pairs' in info && hasMaps) reply.map(items.length / 2);
+    else reply.array(items.length);
+    for (const one of items) writeInfo(reply, one, hasMaps);
   }
 }

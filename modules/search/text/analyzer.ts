@@ -89,8 +89,7 @@ export class Analyzer {
 
   /** The stem under which a word of a document is found. */
   indexedStem(word: string): string {
-    const length = this.rules.unit === 'byte' ? word.length : countCharacters(word);
-    return length < this.minStemSize ? word : stemOf(word);
+    return countCharacters(word) < this.minStemSize ? word : stemOf(word);
   }
 
   /** Whether a backslash before this character makes it a part of the word. */

@@ -25,7 +25,7 @@ export class EditDistance {
   }
 
   private unitsOf(word: string, needed: number): Units {
-    return this.rules.unit === 'byte' || isAscii(word) ? word : charactersOf(word, needed);
+    return isAscii(word) ? word : charactersOf(word, needed);
   }
 
   isNear(text: string): boolean {

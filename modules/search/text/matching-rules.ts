@@ -1,13 +1,9 @@
 /** Where the same index and query find other documents in Redis than in valkey-search. */
 import type { Emulated } from '../../module.js';
-import { lowerAscii } from '../syntax/arguments.js';
 import { foldCase, foldLetters } from './characters.js';
 
 export interface MatchingRules {
   foldWord(word: string): string;
-  foldTag(tag: string): string;
-  /** The unit of lengths and edits. */
-  readonly unit: 'byte' | 'character';
   /** Whether a swap of two neighbors is one edit, and not two. */
   readonly hasSwaps: boolean;
   /** Whether a prefix, suffix or fuzzy word is refused beyond `search.max-term-expansions`. */
@@ -27,8 +23,6 @@ export interface MatchingRules {
 export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
   valkey: {
     foldWord: foldCase,
-    foldTag: lowerAscii,
-    unit: 'byte',
     hasSwaps: true,
     limitsExpansions: true,
     joinsFields: false,
@@ -39,8 +33,6 @@ export const MATCHING_RULES: Readonly<Record<Emulated, MatchingRules>> = {
   },
   redis: {
     foldWord: foldLetters,
-    foldTag: foldLetters,
-    unit: 'character',
     hasSwaps: false,
     limitsExpansions: false,
     joinsFields: true,
