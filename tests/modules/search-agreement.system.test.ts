@@ -194,6 +194,8 @@ t.test('keys that DEBUG RELOAD merges into the dataset are indexed', async (t) =
 
 t.test('what had expired, and was not deleted, is found when the clock is set back', async (t) => {
   const { call, clock } = await startServer(t, { modules: ['search'] });
+  // As in real time, nothing is deleted at the instant of its expiry.
+  clock.deadlines.clear();
   const start = clock.now();
   await call('FT.CREATE', 'i', 'SCHEMA', 'n', 'NUMERIC');
   await call('HSETEX', 'field', 'PX', 10, 'FIELDS', 1, 'n', 1);

@@ -32,7 +32,9 @@ t.test('All files in `exports` exist', async (t) => {
 });
 
 t.test('Compilers without support for `exports` find the types of each entry point', async (t) => {
-  const entries = Object.keys(exports).filter((entry) => exports[entry].require?.types);
+  const entries = Object.keys(exports).filter(
+    (entry) => entry !== '.' && exports[entry].require?.types,
+  );
   t.ok(entries.length > 1);
   for (const entry of entries) {
     t.strictSame(typesVersions['*'][entry.slice(2)], [exports[entry].require.types], entry);

@@ -29,7 +29,10 @@ t.test(
     };
     const { run } = project(t, files, lockedProject(t, 'recipes', pack(t)));
     const env = { DO_NOT_TRACK: '1', REDIS_URL: served.address, TURBO_NO_UPDATE_NOTIFIER: '1' };
-    const { stdout } = await run([...EXEC, 'node_modules/.bin/turbo', 'run', 'test'], env);
+    const { stdout } = await run(
+      [...EXEC.toSpliced(2, 0, '--no-listen'), 'node_modules/.bin/turbo', 'run', 'test'],
+      env,
+    );
     t.strictSame(stdout.match(/\[".*"\]$/gm), Array(2).fill('["+OK","+PONG","ECONNREFUSED"]'));
     t.strictSame([served.connections(), other.bytes()], [0, 0]);
   },

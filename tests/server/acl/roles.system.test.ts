@@ -126,10 +126,11 @@ t.test('ACL DIGEST is the XOR of the SHA-256 of each line of ACL LIST', async (t
 });
 
 t.test('an ACL file has roles in any order, and is loaded whole or not at all', async (t) => {
-  const aclfile = join(temporaryFolder(t), 'users.acl');
+  const dir = temporaryFolder(t);
+  const aclfile = join(dir, 'users.acl');
   const user = 'user reader on nopass resetchannels -@all +@pathhash +delex role=reader';
   writeFileSync(aclfile, `# the user\n${user}\n# the role\nROLE reader ~a:* +get\n`);
-  const { say } = await startForLines(t, { aclfile });
+  const { say } = await startForLines(t, { aclfile, dir });
   t.equal(await say('ACL DRYRUN reader GET a:1'), 'OK');
   await say('ACL SAVE');
   t.equal(

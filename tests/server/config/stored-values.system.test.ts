@@ -1,5 +1,6 @@
 /** All text parameters get an awkward value at once. The server and then Valkey must start from the files that result. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -49,7 +50,12 @@ async function prepare(t, text: string, more: Record<string, string | number>) {
   const [dir, file] = [join(home, `d${fromByteString(text)}`), join(home, 'valkey.conf')];
   const settings = settingsWith(text);
   mkdirSync(dir);
-  writeFileSync(join(dir, fromByteString(settings.get('aclfile'))), '');
+  // Valkey would otherwise drop the password.
+  const hash = createHash('sha256').update(settings.get('requirepass'), 'latin1').digest('hex');
+  writeFileSync(
+    join(dir, fromByteString(settings.get('aclfile'))),
+    `user default on #${hash} ~* &* +@all\n`,
+  );
   const all = { ...Object.fromEntries(settings), dir: byteString(dir), port, ...more };
   const lines = Object.entries(all).map(([name, value]) => `${name} ${quoted(`${value}`)}\n`);
   writeFileSync(file, lines.join(''));
