@@ -195,7 +195,12 @@ t.test('options, arguments and failures', { skip }, async (t) => {
       '--json --raw hgetall none',
       '-r 2 quit',
     ],
-    ...['--scan --pattern key:*', '--scan --no-raw', '--json --scan --pattern key:1*', '--scan -n 99'],
+    ...[
+      '--scan --pattern key:*',
+      '--scan --no-raw',
+      '--json --scan --pattern key:1*',
+      '--scan -n 99',
+    ],
     ...[
       '--scan --count 500 --csv --pattern key:*',
       '--scan --count 0',

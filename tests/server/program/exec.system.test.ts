@@ -301,10 +301,13 @@ t.test('the file describes the servers, and only their addresses are served', as
     const cluster = new Cluster([{ host: 'cluster.invalid', port: 7000 }], { redisOptions: { tls: {}, username: 'app', password: 'pw' } });
     say(await cluster.get('a'), await cluster.get('b'), cluster.nodes().length);
     for (const one of [redis, cluster]) one.disconnect();`);
-  t.matchStrict(await run(exec('--no-listen', '--timeout', '99', ...clients), { REDIS_URL: address }, 'nested'), {
-    code: 0,
-    stdout: '7.0 OK :1\nmaxmemory,5242880 timeout,99 ECONNREFUSED\n1 2 3\n',
-  });
+  t.matchStrict(
+    await run(exec('--no-listen', '--timeout', '99', ...clients), { REDIS_URL: address }, 'nested'),
+    {
+      code: 0,
+      stdout: '7.0 OK :1\nmaxmemory,5242880 timeout,99 ECONNREFUSED\n1 2 3\n',
+    },
+  );
   t.equal(bytes(), 0);
   write('valkey-ts.config.json', {
     servers: [{}, { addresses: 'a.invalid', config: { maxmemory: 'lots' } }],

@@ -46,7 +46,7 @@ const says = (wire: WireConnection, section: string, pattern: RegExp) =>
   until(async () => pattern.test(String(await run(wire, [`INFO ${section}`]))));
 
 async function startOurs(t: Test, config = {}, emulate = 'valkey') {
-  const server = await createServer({ emulate, config });
+  const server = await createServer({ emulate, config: { save: '', ...config } });
   const wire = await connect(server.port);
   t.teardown(() => {
     wire.close();
