@@ -32,7 +32,7 @@ export function isListedIn({ servers }: ProjectFile): (address: Address) => bool
 }
 
 /** Whether a variable is to reach a real server. An address of the file keeps its own server. */
-export function isRealIn(file: ProjectFile): (named: NamedAddress) => boolean {
+function isRealIn(file: ProjectFile): (named: NamedAddress) => boolean {
   const isListed = isListedIn(file);
   return (named) =>
     isAllowedVariable(

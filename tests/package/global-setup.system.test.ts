@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import t from 'tap';
 import { startDecoy } from '../helpers/decoy.js';
-import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack } from '../helpers/packed.js';
 import { project } from '../helpers/project.js';
 
@@ -36,9 +36,9 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
   }
   const { run } = project(t, files, lockedProject(t, 'runners', pack(t)));
   const commands = [
-    'npx jest --runInBand --testTimeout=120000',
-    'npx jest --maxWorkers=2 --no-cache --testTimeout=120000',
-    ...['forks', 'threads', 'vmForks'].map(
+    ...(IS_FULL_RUN ? ['npx jest --runInBand --testTimeout=120000'] : []),
+    'npx jest --maxWorkers=2 --testTimeout=120000',
+    ...(IS_FULL_RUN ? ['forks', 'threads', 'vmForks'] : ['forks']).map(
       (pool) => `npx vitest run --maxWorkers=2 --testTimeout=120000 --pool=${pool}`,
     ),
     'npx mocha --timeout 120000 --require valkey-ts/register --require ./hooks.mjs a.jest.cjs',

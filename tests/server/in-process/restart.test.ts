@@ -126,7 +126,10 @@ t.test('A wait on a manual clock outlasts a slow file operation', async (t) => {
   let iterationsLeft = 3000;
   const count = () => --iterationsLeft > 0 && setImmediate(count);
   setImmediate(count);
-  t.capture(process, 'getActiveResourcesInfo', () => (iterationsLeft > 0 ? ['FSReqCallback'] : []));
+  // `t.capture` records a stack for each call, which can take longer than the second for which files are awaited.
+  const { getActiveResourcesInfo } = process;
+  t.teardown(() => void Object.assign(process, { getActiveResourcesInfo }));
+  process.getActiveResourcesInfo = () => (iterationsLeft > 0 ? ['FSReqCallback'] : []);
   const obstacle = () => (iterationsLeft > 0 ? 'the file is not synced' : null);
   await t.resolves(waitUntil('sync', obstacle, { clock, limitMs: 1000, movesClock: true }));
 });
