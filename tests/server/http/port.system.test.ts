@@ -71,6 +71,8 @@ t.test('probes and metrics are answered during a busy script, and a long load', 
   await script;
   await call('DEBUG', 'POPULATE', 100_000);
   await call('SAVE');
+  program.process.kill('SIGTERM');
+  await program.ended();
 
   const slowly = ['--key-load-delay', '1000', '--loading-process-events-interval-bytes', '1024'];
   const [other, http] = [await freePort(), await freePort()];

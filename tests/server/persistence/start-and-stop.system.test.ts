@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { programCommand, startCommand, temporaryFolder } from '../../helpers/program.js';
+import { untilReply } from '../../helpers/until.js';
 import { ask } from '../../helpers/wire.js';
 
 /** Prints what the application learns. */
@@ -229,7 +230,10 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
     });
     const enabled = await start(RDB);
     await enabled.send('CONFIG', 'SET', 'appendonly', 'yes');
-    await enabled.says('rewrite finished successfully');
+    await untilReply(
+      () => enabled.send('INFO', 'persistence'),
+      /aof_rewrite_in_progress:0.*aof_rewrites:1/s,
+    );
     await enabled.stop();
     t.equal(await keys(AOF), ':3');
     rmSync(join(dir, 'dump.rdb'));

@@ -42,7 +42,7 @@ t.test('a pinned replica applies the newest commands', async (t) => {
 
 for (const appendonly of [true, false]) {
   t.test(`a pinned server loads the newest ${appendonly ? 'AOF' : 'RDB file'}`, async (t) => {
-    const config = { dir: temporaryFolder(t), appendonly };
+    const config = { dir: temporaryFolder(t), appendonly, save: '' };
     const writer = await createServer({ config, clock: 'manual' });
     for (const words of [...NEWEST_WRITES, ['SAVE']]) await writer.call(...words);
     const expected = contents(writer);
