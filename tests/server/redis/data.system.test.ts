@@ -171,7 +171,9 @@ t.test('a type that we lack stops the load, and is named', async (t) => {
   ] as const) {
     const redis = await startFilled(t, '8.8', ['--appendonly', 'yes', '--appendfsync', 'always']);
     if (redis === null) return;
-    await run(redis.wire, [write, 'SAVE']);
+    // In one batch, Redis would write its AOF after the RDB file, and we would reject the older file.
+    await run(redis.wire, [write]);
+    await run(redis.wire, ['SAVE']);
     const args = [
       '--port',
       `${await freePort()}`,
