@@ -63,7 +63,6 @@ export async function bundleProgram() {
       'server/io-threads/thread.ts',
       'server/io-threads/send-back.ts',
       'server/context/system-lookup.ts',
-      'server/program/exec/output-copier.ts',
       'server/redirect/preload.ts',
     ],
     entryNames: '[name]',

@@ -69,6 +69,4 @@ function stabilizeSocketOptions(): void {
 if (isSendingBack()) sendSocketsBack();
 else if (process.env.VALKEY_TS_LOOKUP_HELPER === '1' && process.send !== undefined)
   void import('./context/system-lookup.js').then(({ answerLookups }) => answerLookups());
-else if (process.env.VALKEY_TS_COPIER === '1' && process.send !== undefined)
-  void import('./program/exec/output-copier.js').then(({ copyOutput }) => copyOutput());
 else void main(process.argv.slice(2 + NAME_ARGUMENTS.length));

@@ -16,8 +16,6 @@ export interface Report {
   readonly title: string;
   /** Text: why the test failed. Null for a report that was asked for without a failure. */
   readonly failure: string | null;
-  /** The end of what the command of `exec` has printed, as text, and the size of what came before. */
-  readonly output: { readonly text: string; readonly cutBytes: number } | null;
   readonly errors: readonly ErrorGroup[];
   /** Null when commands were not recorded. */
   readonly events: readonly ReportEvent[] | null;

@@ -21,7 +21,7 @@ export function Errors({ onReveal, report }: ErrorsProps) {
       ))}
     </ul>
   );
-  if (report.errors.length === 0 && report.output === null) return null;
+  if (report.errors.length === 0) return null;
   return (
     <Scroller label="Error replies" class="errors">
       <h2>{total(false) > 0 ? counted(total(false), 'error reply') : 'No unusual error reply'}</h2>

@@ -7,7 +7,6 @@ import { RecordedKeys } from '../../connection/recorded-keys.js';
 import { counted, duration } from '../../data/format.js';
 import type { Report } from '../../data/setup.js';
 import { KeysPage } from '../keys/keys-page.js';
-import { Output } from './output.js';
 import { linkToEvents } from './rows.js';
 import { Timeline } from './timeline.js';
 
@@ -33,13 +32,12 @@ export function ReportPage({ report }: { report: Report }) {
     events &&
       `${duration(Math.abs(endMs - startMs))}${isClockManual ? " on the test's clock" : ''}`,
   ];
-  const tabs = { ...TABS, ...(report.output && { output: 'Output' }) };
-  const tab = Object.hasOwn(tabs, wanted) ? wanted : 'timeline';
+  const tab = Object.hasOwn(TABS, wanted) ? wanted : 'timeline';
   const db = Number(dbText) || 0;
   const onlyKey = name === undefined ? null : { db, name, server: owner || undefined };
   return (
     <>
-      <TopBar tabs={<Tabs label="Pages" tabs={tabs} current={tab} />} />
+      <TopBar tabs={<Tabs label="Pages" tabs={TABS} current={tab} />} />
       <section class="verdict" aria-label="Result">
         <div>
           {failure !== null && <Badge tone="bad">failed</Badge>}
@@ -67,11 +65,7 @@ export function ReportPage({ report }: { report: Report }) {
         <KeysPage key={server} db={db} selected={name} source={keys} />
       ) : (
         <main class="fill">
-          {tab === 'output' ? (
-            <Output report={report} />
-          ) : (
-            <Timeline report={report} onlyKey={onlyKey} onServer={setServer} />
-          )}
+          <Timeline report={report} onlyKey={onlyKey} onServer={setServer} />
         </main>
       )}
     </>

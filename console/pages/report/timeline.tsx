@@ -6,7 +6,6 @@ import type { Report, ReportEvent } from '../../data/setup.js';
 import { Details } from './details.js';
 import { Errors } from './errors.js';
 import { EventList } from './event-list.js';
-import { Output } from './output.js';
 import {
   type KeyName,
   linkToEvents,
@@ -61,7 +60,7 @@ export function Timeline({ onlyKey, onServer, report }: TimelineProps) {
   };
   const onBack = () => setHasDetail(false);
   return (
-    <div class={`split timeline ${hasDetail ? 'has-detail' : ''} ${report.output ? 'of-run' : ''}`}>
+    <div class={`split timeline ${hasDetail ? 'has-detail' : ''}`}>
       <div class="list">
         <Errors report={report} onReveal={onReveal} />
         <div class="filters">
@@ -93,13 +92,9 @@ export function Timeline({ onlyKey, onServer, report }: TimelineProps) {
           />
         )}
       </div>
-      {report.output && !hasDetail ? (
-        <Output report={report} />
-      ) : (
-        <Scroller label="Selected event" class="detail">
-          {selected && <Details event={selected} {...{ onBack, onReveal, onServer, report }} />}
-        </Scroller>
-      )}
+      <Scroller label="Selected event" class="detail">
+        {selected && <Details event={selected} {...{ onBack, onReveal, onServer, report }} />}
+      </Scroller>
     </div>
   );
 }

@@ -17,24 +17,20 @@ export function reportFolder(): string {
 }
 
 /** @internal */
-export const lineOf = (text: string): string => `valkey-ts: ${text}\n`;
-
-/** @internal */
 export function tell(text: string): void {
-  process.stderr.write(lineOf(text));
+  process.stderr.write(`valkey-ts: ${text}\n`);
 }
 
 /** A report that cannot be written must not hide why the test failed: nothing is thrown. @internal */
 export function reportFailure(
   subject: { report(path: string, options: ReportOptions): string },
   { error, title }: Failure,
-  say: (text: string) => void = tell,
 ): void {
   try {
     const path = subject.report(claimFile(reportFolder(), title), { title, error: error ?? '' });
-    say(`the report of "${title}" is ${pathToFileURL(path)}`);
+    tell(`the report of "${title}" is ${pathToFileURL(path)}`);
   } catch (cause) {
-    say(`the report of "${title}" cannot be written: ${cause}`);
+    tell(`the report of "${title}" cannot be written: ${cause}`);
   }
 }
 

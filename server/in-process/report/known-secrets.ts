@@ -1,8 +1,7 @@
 /** Finds the values that a report must not contain, as byte strings. */
 import { readFileSync } from 'node:fs';
 import { unescape as percentDecoded } from 'node:querystring';
-import { stripVTControlCharacters } from 'node:util';
-import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { byteString } from '../../../protocol/bytes/bytes.js';
 import type { Config } from '../../config/config.js';
 import { inputPath } from '../../config/file-path.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
@@ -61,15 +60,6 @@ function fieldsOfJson(json: string): [string, string][] | null {
   } catch {
     return null;
   }
-}
-
-/** @param masked - Values as a command for a CI has them, with its escapes and perhaps a color. */
-export function secretsOfMasks(masked: readonly string[]): Secret[] {
-  const decode = (_: string, hex: string) => String.fromCharCode(Number.parseInt(hex, 16));
-  return masked
-    .map((value) => stripVTControlCharacters(fromByteString(value)))
-    .flatMap((value) => [value, ...value.replace(/%(?:AZP)?(25|0D|0A)/g, decode).split(/[\r\n]/)])
-    .map((value) => [byteString(value.trim()), 'masked for CI']);
 }
 
 /** Users keep only hashes, so their passwords come from the rules with which the server has started. */

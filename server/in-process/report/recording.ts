@@ -86,7 +86,7 @@ export class Recording {
     return this.eventCount - this.events.items.length;
   }
 
-  contents(redactor: Redactor): Omit<Report, 'title' | 'failure' | 'output'> {
+  contents(redactor: Redactor): Omit<Report, 'title' | 'failure'> {
     const { groups } = this.errors;
     const keys = this.keys.items.map((key) => exportKey(key, redactor));
     return {

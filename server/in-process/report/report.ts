@@ -6,7 +6,7 @@ import type { Report } from '../../../console/data/setup.js';
 import { A_STRING, check, checkOptions } from '../../../protocol/checks.js';
 import { withOwnErrors } from '../../../protocol/own-error.js';
 import { Page } from '../../http/page.js';
-import { type Secret, secretsOfEnvironment, secretsOfMasks } from './known-secrets.js';
+import { type Secret, secretsOfEnvironment } from './known-secrets.js';
 import { Recording, type Reported } from './recording.js';
 import { Redactor } from './redactor.js';
 import { withoutEchoedPasswords } from './secrets.js';
@@ -34,25 +34,26 @@ export function writeReport(
   return writeRecording(path, recording, options);
 }
 
-/** Returns the absolute path. @internal */
+/**
+ * @param environments - Those of the tests, if they ran in other processes or realms.
+ * @returns The absolute path.
+ * @internal
+ */
 export function writeRecording(
   path: string,
   recording: Recording,
   options: ReportOptions,
-  output: Report['output'] = null,
-  masked: readonly string[] = [],
+  environments: readonly NodeJS.ProcessEnv[] = [],
 ): string {
   const { error, title = 'Report' } = options;
   const redactor = new Redactor([
     ...[...recording.passwords].map((password): Secret => [password, '']),
-    ...secretsOfEnvironment(process.env),
-    ...secretsOfMasks(masked),
+    ...[process.env, ...environments].flatMap(secretsOfEnvironment),
   ]);
   const clean = (text: string) => withoutEchoedPasswords(redactor.text(plainText(text)));
   const report: Report = {
     title,
     failure: error === undefined ? null : clean(failureText(error)).trim(),
-    output: output?.text ? { ...output, text: clean(output.text) } : null,
     ...recording.contents(redactor),
   };
   withOwnErrors(() => {

@@ -1,12 +1,10 @@
 /** Runs the command of `valkey-ts exec`. */
-import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import spawn from 'cross-spawn';
 import { startTimer } from '../../../datatypes/true-timers.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import type { Interrupts } from './interrupts.js';
-import type { OutputStream } from './output-relay.js';
 import { PROGRAMS } from './programs.js';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;
@@ -30,7 +28,6 @@ export function runCommand(
   [file, ...args]: readonly [string, ...string[]],
   env: NodeJS.ProcessEnv,
   interrupts: Interrupts,
-  output: readonly OutputStream[],
   tell: (text: string) => void,
 ): RunningCommand {
   const isInTerminal = [0, 1, 2].some(isatty);
@@ -57,15 +54,10 @@ export function runCommand(
         if (!hasReachedCommand(signal)) child?.kill(signal);
       });
     }
-    const [stdout = 'inherit', stderr = stdout] = output.map(({ input }) => input ?? 'inherit');
     try {
-      child = spawn(file, args, { env, stdio: ['inherit', stdout, stderr] });
+      child = spawn(file, args, { env, stdio: 'inherit' });
     } catch (error) {
       return fail(error);
-    } finally {
-      for (const { input } of output)
-        if (typeof input === 'number') closeSync(input);
-        else input?.destroy();
     }
     child.on('error', (error) =>
       child?.pid === undefined || codeOf(error) === 'ENOENT' ? fail(error) : undefined,

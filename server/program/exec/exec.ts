@@ -11,7 +11,7 @@ import { resolve } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { FatalConfigError } from '../../config/file.js';
 import { DATA_NAMES } from '../../config/file-path.js';
-import { reportFolder, tell } from '../../in-process/report/failures.js';
+import { tell } from '../../in-process/report/failures.js';
 import { EnvFiles } from '../../project/env-files.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
 import {
@@ -28,7 +28,6 @@ import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
 import { Interrupts } from './interrupts.js';
 import { listenPlanFor, type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
-import { flushOutput, openOutput } from './output-relay.js';
 import { RunServers } from './run-servers.js';
 import { type RunVariables, variablesFor } from './run-variables.js';
 import { checkIsolation, isPortOf, needsEngine, setupOf, withVariables } from './setup.js';
@@ -51,7 +50,6 @@ export async function exec(given: readonly string[]): Promise<void> {
     const envFiles = new EnvFiles(process.cwd());
     const file = projectFor(args, { ...envFiles.preferred, ...process.env });
     for (const warning of [...args.warnings, ...warningsFor(file, args)]) tell(warning);
-    const opening = reportFolder() === '' ? [] : openOutput();
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
     if (args.isolates) acceptRequests(run);
@@ -65,14 +63,13 @@ export async function exec(given: readonly string[]): Promise<void> {
     const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
     const env = environmentFor(served[0] as ServedPorts, routes, file, variables, run, tell);
     const interrupts = new Interrupts();
-    const output = await opening;
-    const command = runCommand(args.command, env, interrupts, output, tell);
-    stopCommand = () => command.stop().then(() => flushOutput(output, interrupts));
+    const command = runCommand(args.command, env, interrupts, tell);
+    stopCommand = command.stop;
     const servers = first ?? (await startEngines());
     servers.serve(routes);
     early.admit();
     void command.result.then(async (result) =>
-      process.exit(await servers.finish(result, routes, interrupts, output)),
+      process.exit(await servers.finish(result, routes, interrupts)),
     );
   } catch (error) {
     const { message } = error as Error;

@@ -18,7 +18,6 @@ import type { Interrupts } from './interrupts.js';
 import { serveWorkers } from './isolation.js';
 import { linkGuard } from './links.js';
 import type { PlannedServer } from './listen-plan.js';
-import { flushOutput, type OutputStream } from './output-relay.js';
 import { RunReport } from './run-report.js';
 import {
   consoleUrlOf,
@@ -113,13 +112,11 @@ export class RunServers {
     { code, hasStarted }: CommandResult,
     routes: Routes,
     interrupts: Interrupts,
-    output: readonly OutputStream[],
   ): Promise<number> {
     const { args, hints } = this;
     // The last client may not have been accepted yet.
     await loopIterations(2);
     await interrupts.waitForClients(() => hints.hasClients, tell);
-    await flushOutput(output, interrupts);
     // The last messages are worth waiting for, as nobody needs the servers anymore.
     this.stopBuffering();
     const events = readEvents(this.run);
@@ -128,8 +125,7 @@ export class RunServers {
     const summary = this.summary.finish(events);
     const isRejected = args.failsOnRejections && summary !== '';
     const failure = `The command exited with code ${code}.\n${summary}`;
-    if (hasStarted && (code !== 0 || isRejected))
-      await this.report?.write(args.command[0], failure, output);
+    if (hasStarted && (code !== 0 || isRejected)) this.report?.write(args.command[0], failure);
     const isSaved = await saveAll(this.running, tell);
     if (summary !== '') tell(summary);
     if (!isSaved) tell('the data could not be saved');

@@ -42,6 +42,18 @@ t.test('other runs write nothing, and an unwritable report keeps the exit code',
   t.matchStrict(await run(shell('exit 3'), ENV), { code: 3, stderr: /cannot be written/ });
 });
 
+t.test('the command has its streams to itself, and the report has nothing of them', async (t) => {
+  const streams = '[1, 2].map((fd) => fs.fstatSync(fd).ino).join()';
+  const inner = `console.log(${streams}); console.error('on', 'stderr'); process.exit(1)`;
+  const outer = `console.log(${streams}); child_process.spawnSync(process.argv[1], process.argv.slice(2), { stdio: 'inherit' })`;
+  const { cwd, run } = project(t);
+  const { stdout } = await run(['node', '-e', outer, ...exec('--', 'node', '-e', inner)], ENV);
+  const [given, seen] = stdout.split('\n');
+  t.equal(seen, given);
+  const report = JSON.stringify(recordingIn(join(cwd, 'reports/exec-node.html')));
+  t.notMatch(report, new RegExp(`on stderr|${seen}`));
+});
+
 t.test('--strict is a failure', async (t) => {
   const { code, report } = await failing(t, shell('redis-cli json.get a', '--strict'));
   t.equal(code, 1);
