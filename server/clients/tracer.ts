@@ -11,6 +11,8 @@ export interface Tracer {
    * @param request - The command that has failed, if it is known. It may be one that EXEC runs.
    */
   failed(client: Client, error: Refusal, request?: Request): void;
+  /** The client's latest request, which was blocked, has got its reply. */
+  unblocked(client: Client): void;
   /** @param client - The script's own, whose `origin` is the caller. @param reply - In RESP. */
   scriptCalled(client: Client, request: Request, reply: Uint8Array): void;
   /** The client gets a push message, though perhaps only after the reply to its running command. */

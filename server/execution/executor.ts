@@ -260,6 +260,7 @@ export class Executor implements CommandRunner {
     rerunCall.blocked = blocked;
     this.admit(rerunCall, client, blocked.request, blocked.entry, null);
     if (client.paused) client.postponed = blocked;
+    else if (!client.blocked) this.clients.tracer?.unblocked(client);
   }
 
   /** Ends a blocked request with a reply, without running it again. */
@@ -272,6 +273,7 @@ export class Executor implements CommandRunner {
     if (client.options.replyMode === ReplyMode.on) answer(reply);
     if (reply.errors > errors && reply.lastError)
       this.clients.tracer?.failed(client, reply.lastError);
+    this.clients.tracer?.unblocked(client);
     this.endRequest(client, entry);
     rerunCall.client = client;
     rerunCall.request = request;

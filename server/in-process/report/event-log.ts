@@ -18,6 +18,10 @@ export interface Recorded<Event extends RecordedEvent = RecordedEvent> {
   index: number;
   /** In real time, which orders the events of several servers whose clock stands still. */
   readonly order: number;
+  /** The `order` of its latest repetition, or of its late reply. Otherwise equal to `order`. */
+  lastOrder: number;
+  /** The remote address of the client of a command, or of the receiver of a message. */
+  readonly peer: string | undefined;
   readonly event: Event;
   calls: EventLog | null;
 }
@@ -50,8 +54,8 @@ export class EventLog {
     return [...new Set([...pairs, ...evidence])];
   }
 
-  add<Event extends RecordedEvent>(event: Event, order: number): Recorded<Event> {
-    const recorded = { index: this.count++, order, event, calls: null };
+  add<Event extends RecordedEvent>(event: Event, order: number, peer?: string): Recorded<Event> {
+    const recorded = { index: this.count++, order, lastOrder: order, peer, event, calls: null };
     this.latest.push(recorded);
     this.grow(1);
     return recorded;
@@ -59,7 +63,7 @@ export class EventLog {
 
   addBeforeLast(event: RecordedEvent): void {
     const last = this.latest.pop() as Recorded;
-    this.latest.push({ index: last.index, order: last.order, event, calls: null });
+    this.latest.push({ ...last, lastOrder: last.order, peer: undefined, event, calls: null });
     last.index = this.count++;
     this.latest.push(last);
     this.grow(1);

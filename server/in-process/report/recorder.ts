@@ -36,8 +36,7 @@ export class Recorder implements Tracer {
   /** Those that requests have contained, also before a reset. */
   readonly passwords = new Set<string>();
   startMs = 0;
-  /** Set while the report reads the data, which may expire keys. */
-  isPaused = false;
+  private isPaused = false;
   private server: Server;
   private readonly keysOf: FindKeys;
   private readonly realTime = new SystemClock({ keepsAlive: false });
@@ -63,6 +62,10 @@ export class Recorder implements Tracer {
     this.errors = new ErrorCounts();
     this.latestOf = new WeakMap();
     this.startMs = this.nowMs;
+  }
+
+  pause(isPaused: boolean): void {
+    this.isPaused = isPaused;
   }
 
   get nowMs(): number {
@@ -105,7 +108,10 @@ export class Recorder implements Tracer {
       event.names = [...names];
       event.keys = [...new Set(shortenedKeys(this.queuedKeys(client)))];
     }
-    this.latestOf.set(client, this.events.add(event, this.realTime.elapsedMs()));
+    this.latestOf.set(
+      client,
+      this.events.add(event, this.realTime.elapsedMs(), transport?.remoteAddress),
+    );
     if (transport === null) return event;
     const tap = this.taps.get(client) ?? new ReplyTap(transport, stats.netOutputBytes);
     this.taps.set(client, tap);
@@ -125,6 +131,11 @@ export class Recorder implements Tracer {
     else this.countError(latest, latest, shortened(error.bytes));
   }
 
+  unblocked(client: Client): void {
+    const latest = this.latestOf.get(client);
+    if (latest !== undefined) latest.lastOrder = this.realTime.elapsedMs();
+  }
+
   scriptCalled(client: Client, request: Request, reply: Uint8Array): void {
     const caller = this.latestOf.get(client.origin);
     if (caller !== undefined) this.addCall(caller, client, request, reply, 'script');
@@ -136,6 +147,7 @@ export class Recorder implements Tracer {
     this.events.add(
       { kind: 'message', atMs: this.nowMs, keys: [], ...receiver, ...shortenedReply(message) },
       this.realTime.elapsedMs(),
+      client.transport?.remoteAddress,
     );
   }
 

@@ -5,11 +5,23 @@ import type { Server } from '../../server.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { bytesOf, DataReader, MAX_DATA_BYTES, type RunCommand } from './data.js';
 import { ErrorCounts } from './error-counts.js';
-import { MAX_EVENTS, type Recorded, sizeOf } from './event-log.js';
+import { type EventLog, MAX_EVENTS, type Recorded, sizeOf } from './event-log.js';
 import { exportEvents, exportKey, type Source, type SourcedEvent } from './export.js';
 import { secretsOfServer } from './known-secrets.js';
-import { MAX_PASSWORDS, type Recorder, TEST_CLIENT } from './recorder.js';
+import { MAX_PASSWORDS, TEST_CLIENT } from './recorder.js';
 import type { Redactor } from './redactor.js';
+
+/** What a `Recorder` has seen, or a part of that. @internal */
+export interface Observed {
+  /** `count` includes the events that were dropped. Each jump of `index` is shown as a gap. */
+  readonly events: Pick<EventLog, 'byImportance' | 'count'>;
+  readonly errors: Pick<ErrorCounts, 'groups'>;
+  readonly passwords: ReadonlySet<string>;
+  readonly startMs: number;
+  readonly nowMs: number;
+  /** Nothing is recorded while the report reads the data, which may expire keys. */
+  pause(isPaused: boolean): void;
+}
 
 /** @internal */
 export interface Reported {
@@ -18,7 +30,7 @@ export interface Reported {
   readonly engine: Server;
   readonly plan: StartupPlan;
   /** Null if commands are not recorded. */
-  readonly recorder: Recorder | null;
+  readonly recorder: Observed | null;
   /** Null for a server whose data is not wanted, such as a replica in a cluster. */
   readonly run: RunCommand | null;
 }
@@ -65,7 +77,7 @@ export class Recording {
   }
 
   /** @returns The events, the most useful first. */
-  private addEvents(recorder: Recorder, source: Source, isNode: boolean): SourcedEvent[] {
+  private addEvents(recorder: Observed, source: Source, isNode: boolean): SourcedEvent[] {
     for (const [key, group] of recorder.errors.groups) this.errors.add(key, group);
     for (const password of recorder.passwords)
       if (this.passwords.size < MAX_PASSWORDS) this.passwords.add(password);
@@ -159,7 +171,7 @@ function dataOf(
     run === null ? [] : [{ ...server, run }],
   );
   const pause = (isPaused: boolean) => {
-    for (const { recorder } of servers) if (recorder !== null) recorder.isPaused = isPaused;
+    for (const { recorder } of servers) recorder?.pause(isPaused);
   };
   const tried = new Set<string>();
   let total = 0;
