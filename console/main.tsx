@@ -1,15 +1,12 @@
 /** The entry point of the page: the console of a server, or the report of a test. */
 import { render } from 'preact';
-import { utf8Text } from '../protocol/bytes/utf8.js';
 import { restoreTheme } from './components/frame.js';
 import { TabStore } from './connection/tab-store.js';
 import type { Setup } from './data/setup.js';
-import { arrayOfBytes } from './data/text.js';
 import { Console } from './pages/console.js';
 import { ReportPage } from './pages/report/report-page.js';
 
-const encoded = document.getElementById('setup')?.textContent ?? '';
-const setup: Setup = JSON.parse(utf8Text(arrayOfBytes(atob(encoded))));
+const setup: Setup = JSON.parse(document.getElementById('setup')?.textContent ?? '');
 
 restoreTheme();
 if ('isAwaited' in setup && setup.isAwaited) {

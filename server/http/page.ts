@@ -44,9 +44,9 @@ export class Page {
     return this.fill(setup, `<meta http-equiv="Content-Security-Policy" content="${this.policy}">`);
   }
 
-  /** In base64, no key or value can end its element. */
+  /** The data is plain JSON, which a secret scanner can check. Without `<`, no key or value can end its element. */
   private fill(setup: Setup, head: string): string {
-    const data = Buffer.from(JSON.stringify(setup)).toString('base64');
-    return this.html.replace('<!--policy-->', head).replace('<!--setup-->', data);
+    const data = JSON.stringify(setup).replaceAll('<', '\\u003c');
+    return this.html.replace('<!--policy-->', head).replace('<!--setup-->', () => data);
   }
 }

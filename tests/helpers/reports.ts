@@ -9,7 +9,7 @@ import { temporaryFolder } from './program.js';
 /** The recording in a report's file. */
 export function recordingIn(path: string) {
   const [, data] = /id="setup">([^<]*)</.exec(readFileSync(path, 'utf8')) ?? [];
-  return JSON.parse(Buffer.from(data, 'base64').toString()).report;
+  return JSON.parse(data).report;
 }
 
 export const reportOf = (t, subject, options?) =>
