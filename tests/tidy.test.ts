@@ -161,6 +161,7 @@ const LIBRARY: Layer[] = [
   ],
   'server/in-process/connection',
   'server/in-process/network',
+  'server/project/small-files.ts server/project/env-syntax.ts server/project/env-paths.ts',
   'server/in-process/report',
   [
     'server/in-process',
@@ -468,8 +469,6 @@ const FILE_USERS = {
     'server/config/file.ts',
     'server/in-process/report/',
     'server/log/',
-    'server/program/exec/command.ts',
-    'server/program/exec/output-',
     'server/program/standard-streams.ts',
     'server/program/syslog.ts',
   ],
@@ -492,6 +491,7 @@ const FILE_USERS = {
     'server/program/cli/',
     'server/program/init/',
     'server/project/env-files.ts',
+    'server/project/env-paths.ts',
     'server/project/small-files.ts',
   ],
   'the run directory of exec, which is deleted at exit': [

@@ -1,6 +1,6 @@
 /** The `.env` files of a project. A test may load any of them, so their servers count like those in the environment. */
-import { accessSync, constants, type Dirent, existsSync, readdirSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { accessSync, constants, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { type Address, isHttpUrl } from '../redirect/address.js';
 import { isLocal } from '../redirect/local-servers.js';
 import {
@@ -10,8 +10,8 @@ import {
   type NamedAddress,
   namesOf,
 } from '../redirect/variables.js';
+import { directoriesOf, envFilesIn, orElse } from './env-paths.js';
 import { type OutsideValue, readEnvFile } from './env-syntax.js';
-import { PROJECT_FILE } from './project-file.js';
 import { isFile, MAX_BYTES, resetTextCount } from './small-files.js';
 
 /** The files that tests usually load. Later ones win. */
@@ -23,12 +23,6 @@ const PREFERRED = [
   '.env.test',
   '.env.test.local',
 ];
-const ENV_FILE =
-  /^(?!.*(example|sample|template|dist|vault|keys))(\.env(\..+)?|.+\.env|\.flaskenv)$/;
-const NOT_SEARCHED = /^(\.|(node_modules|vendor|venv|target|dist|build|coverage|__pycache__)$)/;
-/** Enough for `packages/api/test`, and little enough for a run in a home directory. */
-const MAX_DEPTH = 3;
-const MAX_DIRECTORIES = 500;
 
 export class EnvFiles {
   /** The variables of the usual files, from the root of the project down to the working directory. */
@@ -38,12 +32,7 @@ export class EnvFiles {
 
   /** @throws {Error} When a file is too large. */
   constructor(cwd: string) {
-    const parents = [cwd];
-    for (let at = cwd; dirname(at) !== at; at = dirname(at)) parents.push(dirname(at));
-    const rootBy = (name: string): number => parents.findIndex((one) => isThere(join(one, name)));
-    this.directories = parents
-      .slice(0, Math.max(0, rootBy('.git'), rootBy(PROJECT_FILE)) + 1)
-      .reverse();
+    this.directories = directoriesOf(cwd);
     this.preferred = variablesOf(
       PREFERRED.flatMap((name) => this.directories.map((one) => join(one, name))),
     );
@@ -52,21 +41,9 @@ export class EnvFiles {
   /** `preferred`, and then each file of those directories and of the subdirectories by itself. */
   get all(): readonly Env[] {
     if (this.others === undefined) {
-      const queue = this.directories
-        .toReversed()
-        .map((path, i) => ({ path, depth: i === 0 ? 0 : MAX_DEPTH }));
-      const paths: string[] = [];
-      for (const { depth, path } of queue) {
-        for (const entry of entriesOf(path)) {
-          const hasRoom = depth < MAX_DEPTH && queue.length < MAX_DIRECTORIES;
-          if (!entry.isDirectory() && ENV_FILE.test(entry.name)) paths.push(join(path, entry.name));
-          else if (entry.isDirectory() && hasRoom && !NOT_SEARCHED.test(entry.name))
-            queue.push({ path: join(path, entry.name), depth: depth + 1 });
-        }
-      }
       const rank = (path: string): number =>
         Number(!/[\\/.]test(s|ing)?\b[^\\/]*([\\/][^\\/]*)?$/.test(path));
-      this.others = paths
+      this.others = envFilesIn(this.directories)
         .sort((a, b) => rank(a) - rank(b))
         .filter((path) => basename(path).startsWith('.') || isSmall(path))
         .map((path) => variablesOf([path], this.preferred));
@@ -128,18 +105,6 @@ function variablesOf(paths: readonly string[], outer: Env = {}): Env {
   );
 }
 
-/** What this process may not read, a test cannot load either. */
-function orElse<T>(fallback: T, read: () => T): T {
-  try {
-    return read();
-  } catch {
-    return fallback;
-  }
-}
-
-const isThere = (path: string): boolean => orElse(false, () => existsSync(path));
-const entriesOf = (path: string): Dirent[] =>
-  orElse([], () => readdirSync(path, { withFileTypes: true }));
 /** Some binary formats end with `.env` too. */
 const isSmall = (path: string): boolean => orElse(false, () => statSync(path).size <= MAX_BYTES);
 const isReadable = (path: string): boolean =>

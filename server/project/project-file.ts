@@ -27,8 +27,7 @@ import {
 } from '../redirect/address.js';
 import { type Env, usualAddresses, VARIABLE_NAME, validAddress } from '../redirect/variables.js';
 import { anchorDir } from './data-directory.js';
-
-export const PROJECT_FILE = 'valkey-ts.config.json';
+import { PROJECT_FILE } from './env-paths.js';
 
 /** For a first server whose usual addresses are all real or taken. */
 const SPARE_ADDRESS: Address = { host: 'valkey-ts.test', port: DEFAULT_PORT };

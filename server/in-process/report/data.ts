@@ -21,6 +21,8 @@ import { MAX_PART_BYTES } from './reply-tap.js';
 export const MAX_DATA_BYTES = 5_000_000;
 /** The most bytes that are recorded of one key, in whole pages. */
 const MAX_VALUE_BYTES = 64 * 1024;
+/** What remains of each cell of a row that is too large. */
+export const CUT_CELL_BYTES = 132;
 
 /** Runs a command at once, in a database. @throws {ReplyError} */
 export type RunCommand = (db: number, words: readonly Uint8Array[]) => ReplyValue;
@@ -85,7 +87,7 @@ function shortened(value: Value): Value {
     const largest = Math.max(...row.cells.slice(0, 1000).map(({ length }) => length));
     if (largest <= MAX_PART_BYTES) return row;
     const hiddenBytes = row.cells.reduce((sum, { length }) => sum + length, 0);
-    return { ...row, cells: row.cells.map((cell) => cell.slice(0, 100)), hiddenBytes };
+    return { ...row, cells: row.cells.map((cell) => cell.slice(0, CUT_CELL_BYTES)), hiddenBytes };
   };
   const text = (value.text?.length ?? 0) > 16 * MAX_VALUE_BYTES ? null : value.text;
   return { ...value, text, rows: value.rows.map(cut) };

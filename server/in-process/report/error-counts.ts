@@ -3,8 +3,8 @@ import type { ErrorGroup } from '../../../console/data/setup.js';
 import { withoutEchoedPasswords } from './secrets.js';
 
 const MAX_GROUPS = 100;
-const MAX_COMMAND_BYTES = 50;
-const MAX_TEXT_BYTES = 500;
+export const MAX_COMMAND_BYTES = 80;
+export const MAX_TEXT_BYTES = 500;
 const OTHERS = { command: '', text: 'Errors of other kinds', origin: '', isRoutine: false };
 
 /** What differs between errors with the same cause: quoted arguments, and numbers other than a script's line. */

@@ -1,4 +1,5 @@
 /** Finds the values that a report must not contain, as byte strings. */
+import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { unescape as percentDecoded } from 'node:querystring';
 import { byteString } from '../../../protocol/bytes/bytes.js';
@@ -6,16 +7,46 @@ import type { Config } from '../../config/config.js';
 import { inputPath } from '../../config/file-path.js';
 import { PARAMETERS } from '../../config/parameters/table.js';
 import type { StartupPlan } from '../../startup/plan.js';
-import { isSecret, looksGenerated, secretsInText } from './secret-values.js';
+import type { Variable } from './env-file-values.js';
+import { isSecret, secretsInText } from './secret-values.js';
+import { RUN_BYTES } from './value-index.js';
 
 /** A value, and what its mark names as the reason; empty for the passwords of a server and its clients. */
 export type Secret = readonly [value: string, origin: string];
 
-export function secretsOfEnvironment(env: NodeJS.ProcessEnv): Secret[] {
-  return Object.entries(env).flatMap(([name, value = '']) =>
-    secretsOfSetting(name, value.trim()).map((one): Secret => [byteString(one), byteString(name)]),
+/** To hide a word that is in any test would give it away, and make the report hard to read. */
+const STAND_IN =
+  /^(test(ing|s)?|dev|ci|local(host)?|app|db|default|example|pass(word)?|secret|token|key|root|admin|guest|user|postgres|mysql|redis|valkey)$/i;
+/** A value of 6 to 11 bytes, or such a part of a longer one. */
+const SHORT_PART = /^.{6,11}$|(?<![^\s:=@,;/"{}&?])[^\s:=@,;/"{}&?]{6,11}(?![^\s:=@,;/"{}&?])/g;
+/** Words, or a number. */
+const PLAIN = /^([\p{L}\s_.:/-]*|[\d.:-]*)$/u;
+const ENCODED = /[\w+/-]{12,}/g;
+const MAX_NESTING = 3;
+
+/** Long values, whatever their names. Of shorter values and parts, those that are not plain or have a secret's name. */
+export function secretsOfVariables(variables: readonly Variable[]): Secret[] {
+  const distinct = new Map(variables.map((one) => [one.join('='), one]));
+  return [...distinct.values()].flatMap(([name, value]) =>
+    secretsOfValue(name, value.trim(), 0).map((one): Secret => [one, byteString(name)]),
   );
 }
+
+function secretsOfValue(name: string, value: string, depth: number): string[] {
+  const texts = [
+    ...(Buffer.byteLength(value) >= RUN_BYTES ? [value] : []),
+    ...(value.match(SHORT_PART) ?? []).filter((part) => !PLAIN.test(part)),
+    ...secretsOfSetting(name, value),
+  ];
+  const decoded = (depth < MAX_NESTING ? (value.match(ENCODED) ?? []) : []).flatMap((run) => {
+    const bytes = Buffer.from(run, /^([\da-f]{2})+$/i.test(run) ? 'hex' : 'base64');
+    if (isUtf8(bytes)) return secretsOfValue(name, bytes.toString(), depth + 1);
+    return bytes.length >= RUN_BYTES ? bytes.toString('latin1') : [];
+  });
+  return [...texts.map(byteString).filter(isWorthHiding), ...decoded];
+}
+
+export const isWorthHiding = (secret: string): boolean => !STAND_IN.test(secret);
 
 /** Passwords without a scheme before them: Go's `user:password@tcp(host)`, Oracle's `user/password@host`, and an option. */
 const OTHER_PASSWORDS =
@@ -30,22 +61,13 @@ function secretsOfSetting(name: string, value: string): string[] {
       .map((span) => value.slice(...span))
       .filter(({ length }) => length > 1),
     ...(OTHER_PASSWORDS.exec(value)?.slice(1) ?? []).filter(Boolean),
-    // A webhook has its token in its path.
-    ...(/^(?:http|ws)s?:\/\/[^/]+([^?#]*)/.exec(value)?.[1]?.split('/') ?? []).filter(
-      looksGenerated,
-    ),
   ];
   const isWhole =
     isSecret(name, value) && (inside.length === 0 || !/:\/\/|@(tcp|unix)\(/.test(value));
-  // `Bearer token`, `base64:key`, `user:password` and a list are also used in parts.
-  const parts = [...inside, ...(isWhole ? [value] : [])].flatMap((one) => [
-    one,
-    ...percentDecoded(one)
-      .split(/[ ,:]/)
-      .filter((part) => looksGenerated(part) && !part.includes('\n')),
-  ]);
-  const [, password] = (isWhole && /^[\w.@-]+:(\S{4,})$/.exec(value)) || [];
-  return [...parts, ...inside.map((one) => percentDecoded(one)), ...(password ? [password] : [])];
+  // `Bearer token` and `user:password` are also used in parts.
+  const [, last] = (isWhole && /^(?:Bearer |Basic |[\w.@-]+:)(\S{4,})$/.exec(value)) || [];
+  const parts = [...inside, ...inside.map((one) => percentDecoded(one))];
+  return [...parts, ...(isWhole ? [value] : []), ...(last ? [last] : [])];
 }
 
 /** The names and texts of the fields of an object or an array, at any depth. Null if it is not JSON. */

@@ -4,7 +4,7 @@ import { countVisibleKeys } from '../../../datatypes/keyspace/slot-keys.js';
 import type { Server } from '../../server.js';
 import type { StartupPlan } from '../../startup/plan.js';
 import { bytesOf, DataReader, MAX_DATA_BYTES, type RunCommand } from './data.js';
-import { ErrorCounts } from './error-counts.js';
+import { ErrorCounts, MAX_COMMAND_BYTES, MAX_TEXT_BYTES } from './error-counts.js';
 import { type EventLog, MAX_EVENTS, type Recorded, sizeOf } from './event-log.js';
 import { exportEvents, exportKey, type Source, type SourcedEvent } from './export.js';
 import { secretsOfServer } from './known-secrets.js';
@@ -108,8 +108,8 @@ export class Recording {
         : null,
       errors: [...groups.values()].map((group) => ({
         ...group,
-        command: redactor.bytes(group.command),
-        text: redactor.bytes(group.text),
+        command: redactor.part(group.command, group.command.length === MAX_COMMAND_BYTES),
+        text: redactor.part(group.text, group.text.length === MAX_TEXT_BYTES),
       })),
       droppedEvents: this.droppedEvents,
       keys,

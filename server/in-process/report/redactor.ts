@@ -1,61 +1,63 @@
-/** Replaces secrets wherever a report has them. A CI masks its log, but not the files that it uploads. */
+/**
+ * Decides what a report may show. A CI masks its log, but not the files that it uploads.
+ *
+ * It hides known values, and what is not made of words and numbers. Equal texts get equal marks, so that a reader can
+ * follow a key.
+ */
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { type ReplyElement, ReplyStream } from '../../../protocol/reply-stream.js';
-import { originsOf, unescaped } from './escapes.js';
+import { unescaped } from './escapes.js';
 import type { Secret } from './known-secrets.js';
 import { secretsInText } from './secret-values.js';
-import { REDACTED } from './secrets.js';
+import { tokensIn } from './tokens.js';
+import { type Match, RUN_BYTES, ValueIndex } from './value-index.js';
 
-/** A shorter secret matches only as a whole word. */
-const MIN_EMBEDDED_BYTES = 6;
-/** A longer secret is recognized by its start, because the report or a test runner may have truncated it. */
-const START_BYTES = 12;
-
-type Match = [start: number, end: number, origin: string];
+/** The end of a truncated text is dropped, because it may be the start of a secret that no rule can recognize. */
+export const CUT_BYTES = 32;
+/** The page would decompress it, and a secret scanner would not. */
+const GZIP = '\x1f\x8b\x08';
+/** The first byte of a map or an array, which the page decodes. */
+const MESSAGE_PACK = /^[\x80-\x9f\xdc-\xdf]/;
+/** In base64, a shorter value would match by chance. */
+const MIN_ENCODED_BYTES = 6;
 
 /** Secrets and texts are byte strings. */
 export class Redactor {
-  private readonly byStart = new Map<string, Map<string, string>>();
-  private readonly starts: RegExp;
+  private readonly index = new ValueIndex();
+  /** Variables may share a run, so a whole value is looked up first. */
+  private readonly origins = new Map<string, string>();
+  private readonly marks = new Map<string, string>();
 
   constructor(secrets: Iterable<Secret>) {
     for (const [secret, origin] of secrets) {
-      for (const form of formsOf(secret)) {
-        const start = form.slice(0, START_BYTES);
-        const origins = this.byStart.get(start) ?? new Map();
-        if (!origins.has(form)) this.byStart.set(start, origins.set(form, origin));
-      }
+      if (this.origins.has(secret)) continue;
+      this.origins.set(secret, origin);
+      for (const form of formsOf(secret)) this.index.add(form, origin);
     }
-    const longestFirst = [...this.byStart.keys()].sort((a, b) => b.length - a.length);
-    this.starts = new RegExp(longestFirst.map(patternOf).join('|') || '(?!)', 'g');
   }
 
-  readonly bytes = (text: string): string => {
-    const plain = unescaped(text);
-    const escaped = plain === text ? [] : this.find(plain);
-    const { ends, starts } = originsOf(escaped.length > 0 ? text : '');
-    const matches = [
-      ...this.find(text),
-      ...escaped.map(([from, to, origin]) => [starts[from], ends[to - 1], origin] as Match),
-      ...secretsInText(text, false).map((span): Match => [...span, '']),
-    ];
+  readonly bytes = (text: string): string => this.part(text, false);
+
+  /** @param isCut - Whether the text is the start of a longer one. */
+  part(text: string, isCut: boolean): string {
+    const limit = isCut ? Math.max(0, text.length - CUT_BYTES) : text.length;
     let [result, end] = ['', 0];
-    for (const [from, to, origin] of matches.sort((a, b) => a[0] - b[0] || b[1] - a[1])) {
-      // Secrets may overlap.
-      if (from >= end) result += text.slice(end, from) + markOf(origin);
-      end = Math.max(end, to);
+    for (const [from, to, origin] of this.find(text, !MESSAGE_PACK.test(text))) {
+      if (from >= limit) break;
+      result += text.slice(end, from) + this.markOf(text.slice(from, to), origin);
+      end = to;
     }
-    return result + text.slice(end);
-  };
+    return result + text.slice(end, limit);
+  }
 
   /** For text that is not a byte string. */
-  text(text: string): string {
-    return fromByteString(this.bytes(byteString(text)));
+  text(text: string, isCut = false): string {
+    return fromByteString(this.part(byteString(text), isCut));
   }
 
   /** Keeps RESP valid, by writing each element again. The reply may be truncated anywhere. */
-  reply(reply: string): string {
-    if (this.bytes(reply) === reply) return reply;
+  reply(reply: string, isCut: boolean): string {
+    if (this.find(reply, false).length === 0) return isCut ? reply.slice(0, -CUT_BYTES) : reply;
     const stream = new ReplyStream();
     stream.add(Buffer.from(reply, 'latin1'));
     let [result, text] = ['', ''];
@@ -77,23 +79,52 @@ export class Redactor {
       // Not RESP, such as the file that answers SYNC.
     }
     // The page shows a truncated reply without its headers.
-    return result + this.bytes(text + reply.slice(reply.length - stream.unreadBytes));
+    return result + this.part(text + reply.slice(reply.length - stream.unreadBytes), isCut);
   }
 
-  private find(text: string): Match[] {
-    const { starts } = this;
-    const matches: Match[] = [];
-    for (let found = starts.exec(text); found !== null; found = starts.exec(text)) {
-      const { 0: start, index } = found;
-      for (const [secret, origin] of this.byStart.get(start) ?? [])
-        matches.push([index, endOfMatch(text, index, secret), origin]);
-      starts.lastIndex = index + 1;
+  /** In order, and without overlaps. */
+  private find(text: string, hasWords: boolean): Match[] {
+    const plain = unescaped(text);
+    const escaped = plain === text ? [] : this.index.find(plain, hasWords);
+    if (escaped.length > 0) {
+      const origins = new Int32Array(2 * plain.length);
+      unescaped(text, origins);
+      for (const match of escaped) {
+        match[0] = origins[2 * match[0]] as number;
+        match[1] = origins[2 * match[1] - 1] as number;
+      }
     }
-    return matches;
+    const gzipAt = text.indexOf(GZIP);
+    const unnamed = [...tokensIn(text), ...secretsInText(text, false)];
+    if (gzipAt >= 0) unnamed.push([gzipAt, text.length]);
+    const matches = this.index.find(text, hasWords).concat(
+      escaped,
+      unnamed.map(([from, to]): Match => [from, to, '']),
+    );
+    const merged: Match[] = [];
+    for (const match of matches.sort((a, b) => a[0] - b[0])) {
+      const last = merged.at(-1);
+      if (last === undefined || match[0] >= last[1]) merged.push(match);
+      else {
+        last[1] = Math.max(last[1], match[1]);
+        last[2] ||= match[2];
+      }
+    }
+    return merged;
+  }
+
+  private markOf(hidden: string, origin: string): string {
+    let mark = this.marks.get(hidden);
+    if (mark === undefined) {
+      const name = hidden.startsWith(GZIP) ? 'gzip' : (this.origins.get(hidden) ?? origin);
+      // In a malformed `.env` file, a part of a value may pass for a name.
+      const isShown = name !== '' && this.find(name, true).length === 0;
+      mark = `(${isShown ? name : 'hidden'} #${this.marks.size + 1})`;
+      this.marks.set(hidden, mark);
+    }
+    return mark;
   }
 }
-
-const markOf = (origin: string): string => (origin === '' ? REDACTED : `(redacted: ${origin})`);
 
 const MARKS: Partial<Record<ReplyElement['type'], string>> = {
   ...{ array: '*', set: '~', push: '>', map: '%' },
@@ -106,29 +137,32 @@ function encode(type: ReplyElement['type'], text: string, shown: string): string
   return `${((shown === text || type === 'error') && MARKS[type]) || '+'}${shown}\r\n`;
 }
 
-/** A secret as it is, as `unescaped` leaves it, in Latin-1 and in base64, and each long line of it. */
-function formsOf(secret: string): string[] {
-  if (secret.trim() === '') return [];
+/** A secret as it is, as `unescaped` leaves it, in Latin-1, in base64, and as a number in MessagePack. */
+function formsOf(secret: string): Set<string> {
   const text = fromByteString(secret);
-  const lines = secret.split(/[\r\n]+|\\n/).filter(({ length }) => length >= START_BYTES);
-  // Each offset has another encoding. The characters at both ends depend on the neighbors.
-  const inBase64 = (secret.length < MIN_EMBEDDED_BYTES ? [] : [0, 1, 2]).map((offset) =>
+  const inLatin1 = /[\u0100-\uffff]/.test(text) ? secret : text;
+  // Each offset has another encoding. The characters at both ends depend on the neighbors. A longer one is a token.
+  const isShort = secret.length >= MIN_ENCODED_BYTES && secret.length < 2 * RUN_BYTES;
+  const inBase64 = (isShort ? [0, 1, 2] : []).map((offset) =>
     Buffer.from('  '.slice(0, offset) + secret, 'latin1')
       .toString('base64')
       .slice(Math.ceil((offset * 4) / 3), Math.floor(((offset + secret.length) * 4) / 3)),
   );
-  const plain = [secret, encodeURIComponent(text), text, ...inBase64].map(unescaped);
-  const derived = [...lines, ...inBase64, ...plain];
-  return [secret, ...derived.filter(({ length }) => length >= Math.min(secret.length, 3))];
+  const plain = [secret, encodeURIComponent(text), inLatin1, ...inBase64].map((one) =>
+    unescaped(one),
+  );
+  const derived = [...inBase64, ...plain, ...packedForms(secret)];
+  return new Set([secret, ...derived.filter(({ length }) => length >= Math.min(secret.length, 3))]);
 }
 
-function patternOf(start: string): string {
-  const literal = start.replace(/\W/g, '\\$&');
-  return start.length < MIN_EMBEDDED_BYTES ? `(?<![\\dA-Za-z])${literal}(?![\\dA-Za-z])` : literal;
-}
-
-function endOfMatch(text: string, at: number, secret: string): number {
-  let length = 0;
-  while (length < secret.length && text[at + length] === secret[length]) length++;
-  return at + secret.slice(0, length).replace(/(?<=.)\r?\n$/, '').length;
+/** An unsigned integer of the smallest size, a signed one of 64 bits, and a double. */
+function packedForms(secret: string): string[] {
+  if (!/^[1-9]\d{3,18}$/.test(secret)) return [];
+  const [integer, double] = [Buffer.alloc(8), Buffer.alloc(8)];
+  integer.writeBigUInt64BE(BigInt(secret));
+  double.writeDoubleBE(Number(secret));
+  const bytes = integer.toString('latin1');
+  const sizes = [`\xcd${bytes.slice(6)}`, `\xce${bytes.slice(4)}`, `\xcf${bytes}`];
+  const smallest = sizes[Number(Number(secret) >= 2 ** 16) + Number(Number(secret) >= 2 ** 32)];
+  return [smallest as string, `\xd3${bytes}`, `\xcb${double.toString('latin1')}`];
 }

@@ -1,12 +1,13 @@
 /** Writes the report of a test: the console's page, with a recording in place of a connection. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { Report } from '../../../console/data/setup.js';
 import { A_STRING, check, checkOptions } from '../../../protocol/checks.js';
 import { withOwnErrors } from '../../../protocol/own-error.js';
 import { Page } from '../../http/page.js';
-import { type Secret, secretsOfEnvironment } from './known-secrets.js';
+import { type Variable, variablesOfFiles } from './env-file-values.js';
+import { isWorthHiding, type Secret, secretsOfVariables } from './known-secrets.js';
 import { Recording, type Reported } from './recording.js';
 import { Redactor } from './redactor.js';
 import { withoutEchoedPasswords } from './secrets.js';
@@ -18,13 +19,16 @@ export interface ReportOptions {
   readonly error?: unknown;
 }
 
+/** A path, or a function that makes one from the title without its secrets. @internal */
+export type ReportPath = string | ((title: string) => string);
+
 /** Returns the absolute path. @internal */
 export function writeReport(
-  path: string,
+  path: ReportPath,
   servers: readonly Reported[],
   options: ReportOptions,
 ): string {
-  check('write a report', 'the path', A_STRING, path);
+  if (typeof path !== 'function') check('write a report', 'the path', A_STRING, path);
   checkOptions('write a report', options, {
     title: A_STRING,
     error: { what: 'anything', fits: () => true },
@@ -40,37 +44,51 @@ export function writeReport(
  * @internal
  */
 export function writeRecording(
-  path: string,
+  path: ReportPath,
   recording: Recording,
   options: ReportOptions,
   environments: readonly NodeJS.ProcessEnv[] = [],
 ): string {
   const { error, title = 'Report' } = options;
+  const variables = [process.env, ...environments].flatMap((env) =>
+    Object.entries(env).map(([name, value = '']): Variable => [name, value]),
+  );
   const redactor = new Redactor([
-    ...[...recording.passwords].map((password): Secret => [password, '']),
-    ...[process.env, ...environments].flatMap(secretsOfEnvironment),
+    ...[...recording.passwords].filter(isWorthHiding).map((password): Secret => [password, '']),
+    ...secretsOfVariables([...variables, ...variablesOfFiles()]),
   ]);
-  const clean = (text: string) => withoutEchoedPasswords(redactor.text(plainText(text)));
   const report: Report = {
-    title,
-    failure: error === undefined ? null : clean(failureText(error)).trim(),
+    title: shownText(title, redactor),
+    failure: error === undefined ? null : shownText(messageOf(error), redactor).trim(),
     ...recording.contents(redactor),
   };
-  withOwnErrors(() => {
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, new Page().saved({ report }));
+  return withOwnErrors(() => {
+    const file = typeof path === 'string' ? path : path(report.title);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, new Page().saved({ report }));
+    return resolve(file);
   });
-  return resolve(path);
 }
 
-const MAX_FAILURE_LENGTH = 20_000;
-
-function failureText(error: unknown): string {
+function messageOf(error: unknown): string {
   const { message = error } = Object(error) as { message?: unknown };
-  return String(message).slice(0, MAX_FAILURE_LENGTH);
+  return String(message);
 }
 
-/** Runners write for a terminal, with colors and progress lines. */
-function plainText(text: string): string {
-  return stripVTControlCharacters(text).replace(/\r\n?/g, '\n');
+const MAX_TEXT_LENGTH = 20_000;
+/** A relative path with a line number. */
+const PLACE = /(?<![^\s('"])([^\s:('"/\\][^\s:'"]{0,300}\.\w{1,5})(?::\d{1,6}){1,2}(?![^\s)'",:])/g;
+
+/** A place in a file that exists stays readable, although a variable such as `npm_lifecycle_script` may name the file. */
+function shownText(written: string, redactor: Redactor): string {
+  // Runners write for a terminal, with colors and progress lines.
+  const whole = stripVTControlCharacters(written).replace(/\r\n?/g, '\n');
+  const text = withoutEchoedPasswords(whole.slice(0, MAX_TEXT_LENGTH));
+  let [result, end] = ['', 0];
+  for (const { 0: place, 1: file = '', index } of text.matchAll(PLACE)) {
+    if (!existsSync(file)) continue;
+    result += redactor.text(text.slice(end, index)) + place;
+    end = index + place.length;
+  }
+  return result + redactor.text(text.slice(end), whole.length > MAX_TEXT_LENGTH);
 }

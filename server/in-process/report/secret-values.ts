@@ -1,4 +1,7 @@
-/** Judges by its name and its value whether a setting is a secret, and finds the secrets inside a URL or a list of settings. */
+/**
+ * Judges by its name and its value whether a setting is a secret, and finds the secrets inside a URL or a list of settings.
+ * This only adds to the rules that need no names: it finds short secrets, and those that no variable has.
+ */
 
 const PASSWORD = /(PASSW(OR)?DS?|PASSPHRASE|PASSCODE|SECRETS?|(?<!BY|ASK|COM)PASS|PWD)$|^(PW|PIN)$/;
 const CREDENTIAL = /(TOKENS?|CREDENTIALS?|APIKEY|AUTH(ORIZATION)?)$|^(PAT|SALT|PEPPER|CREDS)$/;
@@ -16,14 +19,11 @@ const AUTH_METHOD = /^(basic|bearer|digest|plain|login|ldap|oauth2?|jwt|required
 /** A short number, a duration, a size or a URL. The parts of a URL are judged by themselves. */
 const QUANTITY_OR_URL =
   /^(-?\d{1,10}(\.\d+)?|(\d+ ?([mun]?s|[mhdwy]|[kmg]b?|(sec|min|hour|day|week|month|year)[a-z]{0,4}) ?){1,3}|P[\dTDHMS]+|[\w+:]+:\/\/\S*)$/;
-const WELL_KNOWN =
-  /^(gh[opsur]_|github_pat_|glpat-|npm_|[rs]k_(live|test)_|whsec_|sk-|xox[abpr]-|SG\.|A[KS]IA|AIza|eyJ)[\w.-]{16,}$/;
 
 /** As in `orders.created`, `myApp-v2` or `HS256`. */
 const WORDS = /^(([A-Z]?[a-z]{1,15}([A-Z][a-z]{2,15}|Id)*|[A-Z]{1,15})?\d{0,4}|\d{1,12})$/;
 const isName = (value: string): boolean =>
   value.split(/[^\p{L}\d!#$&^]+/u).every((word) => WORDS.test(word));
-export const looksGenerated = (value: string): boolean => value.length >= 12 && !isName(value);
 
 /** @param name - Of a variable, a parameter or a field, in any style. */
 export function isSecret(name: string, value: string): boolean {
@@ -34,23 +34,25 @@ export function isSecret(name: string, value: string): boolean {
   const has = (kind: RegExp) => words.some((word) => kind.test(word));
   if (PASSWORD.test(last)) return !(/^(OLD)?PWD$/.test(name) && /^(\w:)?[/\\]/.test(value));
   if (/^(NEXT|EXPO|NUXT|VITE)_PUBLIC_|PUBLI(C|SHABLE)_KEY$/.test(spelled)) return false;
-  if (value.includes('PRIVATE KEY-----') || (WELL_KNOWN.test(value) && !isName(value))) return true;
   if (![PASSWORD, CREDENTIAL, AMBIGUOUS].some(has) || AUTH_METHOD.test(value)) return false;
   const isNamed = CREDENTIAL.test(last) || SECRET_KEY.test(words.join('_'));
   if (isNamed && /^\d{5,}$/.test(value) && !last.endsWith('TOKENS')) return true;
   const isPath = /^[.~]*\//.test(value) && (isName(value) || /\.\w{2,4}$/.test(value));
   if (isPath || QUANTITY_OR_URL.test(value)) return false;
-  if (DESCRIPTION.test(last)) return /^(ID|HEADER)$/.test(last) && looksGenerated(value);
+  if (DESCRIPTION.test(last)) return false;
   return isNamed || has(PASSWORD) || !isName(value);
 }
 
 /** A password may have an unescaped `@` or `/`. A port is none. */
 const USER_INFO =
   /:\/\/([^\s:/?#@"[]{0,500})(?::(?!\d+[/?#,"'])([^\s/]{1,1000}|[^\s@]{1,200}))?@/dg;
+/** Saves the work of `isSecret` for most parameters of a URL. */
+const MAY_BE_SECRET =
+  /pass|secret|pw|pin|token|cred|auth|pat|salt|pepper|key|jwt|cookie|private|webhook|dsn|sig/i;
 const SETTING_NAME = /(?<![\w.-])([\w.-]{1,100})=/g;
 /** In quotes or braces, between semicolons, or up to a space or the next setting. */
 const SETTING_VALUE =
-  /"([^"\n]{1,4000})"|'([^'\n]{1,4000})'|\{([^}\n]{1,4000})\}|(?<=; ?\w+=)([^;\n]{1,200})(?=;)|((?:Bearer |Basic )?(?:[^\s&;,"'<>\\]|[&,](?=[\w!-/])(?![\w.-]+=)){1,4000})/dy;
+  /"([^"\n]{1,4000})"|'([^'\n]{1,4000})'|\{([^}\n]{1,4000})\}|(?<=; ?\w+=)([^;\n]{1,200})(?=;)|((?:Bearer |Basic )?(?:[^\s&;,?"'<>\\]|\?(?![\w.-]+=)|[&,](?=[\w!-/])(?![\w.-]+=)){1,4000})/dy;
 
 export type Span = readonly [start: number, end: number];
 
@@ -65,11 +67,15 @@ export function secretsInText(text: string, isSettings: boolean): Span[] {
     if (user.length >= 8 && !isName(user.replace('%40', '@'))) spans.push(indices[1] as Span);
     if (indices[2]) spans.push(indices[2]);
   }
+  let end = 0;
   for (const { 1: name = '', index } of text.includes('=') ? text.matchAll(SETTING_NAME) : []) {
     if (!isSettings && !/[?&;]/.test(text[index - 1] ?? '') && !/password$/i.test(name)) continue;
+    if (index < end || !MAY_BE_SECRET.test(name)) continue;
     SETTING_VALUE.lastIndex = index + name.length + 1;
     const span = SETTING_VALUE.exec(text)?.indices?.slice(1).find(Boolean);
-    if (span && isSecret(name, text.slice(...span))) spans.push(span);
+    if (!span || !isSecret(name, text.slice(...span))) continue;
+    spans.push(span);
+    end = span[1];
   }
   return spans;
 }

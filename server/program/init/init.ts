@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { quote } from 'shell-quote';
 import { cleanText } from '../../../persistence/text-file.js';
 import { fromByteString } from '../../../protocol/bytes/bytes.js';
-import { PROJECT_FILE } from '../../project/project-file.js';
+import { PROJECT_FILE } from '../../project/env-paths.js';
 import { MAX_BYTES } from '../../project/small-files.js';
 import { ComposeProject, DEFAULT_NAMES } from './compose-project.js';
 import { candidatesIn, commandsFor } from './next-steps.js';

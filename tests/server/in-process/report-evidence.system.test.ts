@@ -208,5 +208,5 @@ t.test('passwords are removed wherever they appear', async (t) => {
   }
   const report = reportOf(t, server, { error: secrets.join() });
   t.notMatch(JSON.stringify(report), /hunter2/);
-  t.equal(lineOf(report.events.at(-1)), 'HGETALL (redacted) *2 $10 (redacted) $10 (redacted)');
+  t.equal(lineOf(report.events.at(-1)), 'HGETALL (hidden #4) *2 $11 (hidden #4) $11 (hidden #4)');
 });

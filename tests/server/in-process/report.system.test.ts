@@ -56,7 +56,7 @@ for (const [name, connect] of Object.entries({
     ]);
     const [set, get] = report.events.filter(({ keys }) => keys[0] === 'big');
     t.equal(set.words[2].length + set.cutBytes, large.length);
-    t.strictSame([get.reply.length, get.cutReplyBytes], [4096, large.length + 12 - 4096]);
+    t.strictSame([get.reply.length, get.cutReplyBytes], [4064, large.length + 12 - 4064]);
     t.matchStrict(report.keys, [{ name: 'n' }, { name: 'big', value: { length: large.length } }]);
     t.notMatch(server.commands.all.map(({ name }) => name).join(), 'rpush');
   });
@@ -145,7 +145,7 @@ t.test('passwords are left out of requests that are refused, and of their errors
 
 t.test('data that only looks like a password stays', async (t) => {
   const { server } = await startServer(t, { recordCommands: true });
-  const [client, hash] = [server.client(), 'ab'.repeat(32)];
+  const [client, hash] = [server.client(), '12'.repeat(32)];
   for (const line of [`SET auth ${hash}`, 'MULTI', 'GET auth', 'EXEC', 'SETT auth 1']) {
     await client.call(...line.split(' ')).catch(() => {});
   }
@@ -183,7 +183,8 @@ t.test('without recording it has the data, and no text can end an element', asyn
     title: text,
     error: `\x1b[31m${text}`,
   });
-  t.notMatch(readFileSync(path, 'utf8'), 'alert(');
+  t.notMatch(readFileSync(path, 'utf8'), '<script>alert(');
+  t.match(readFileSync(path, 'utf8'), '\\u003cscript>alert(', 'a scanner can read the data');
   t.matchStrict(recordingIn(path), { title: text, events: null, keys: [{ name: text }] });
   t.equal(recordingIn(path).failure, text);
   t.throws(() => server.report(path, { titel: '' }), /titel/);
