@@ -20,6 +20,14 @@ const { now = performance.now } = Object.getPrototypeOf(performance) as Partial<
 
 /** The real `performance.now`. */
 export const elapsedNow = BUN_FAKES?.elapsedMs.bind(BUN_FAKES) ?? now.bind(performance);
+const { hrtime } = process;
+
+/** What to add to a time of `elapsedNow` to get one that is the same in all processes. */
+export function machineOffsetMs(): number {
+  const [seconds, nanoseconds] = hrtime();
+  return seconds * 1000 + nanoseconds / 1e6 - elapsedNow();
+}
+
 /** A timer that is later than this was held up by work on this thread. */
 const LATE_MS = 5;
 

@@ -36,9 +36,9 @@ const DROP_INS = { ioredis: 5, iovalkey: 0 };
  * errors and promises which tests see, and those that look for fake timers. The address guard outlives test files.
  */
 const IN_REALM =
-  /^(server\/(index|in-process\/.*|project\/(deployment|resolve-options)|redirect\/(address|connect-error|socket-link)|testing\/.*)|datatypes\/(clock|timers-clock|quiet)|protocol\/(checks|own-error|reply-decoder|request-writer))\.ts$/;
+  /^(server\/(index|in-process\/.*|project\/(deployment|resolve-options)|redirect\/(address|connect-error|runners\/.*|socket-link)|testing\/.*)|datatypes\/(clock|timers-clock|quiet)|protocol\/(checks|own-error|reply-decoder|request-writer))\.ts$/;
 /** The sources that an entry point holds itself. */
-const NEEDS_A_PEER = /^server\/testing\/ioredis/;
+const NEEDS_A_PEER = /^server\/testing\/(ioredis|vitest-hooks)/;
 /** The sources whose classes users meet. */
 const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
 
@@ -80,6 +80,7 @@ export async function bundleLibrary() {
     INDEX,
     'server/in-process/connection/test-file',
     'server/testing/preset',
+    'server/testing/test-reports',
   ]);
   const plugins = [importFromCore(shared), keepClassNames];
   const entries = await Promise.all([

@@ -159,6 +159,8 @@ const LIBRARY: Layer[] = [
     'server/redirect',
     'intercepting connections, without the engine: the address guard, routing, the request guard, the preload',
   ],
+  'server/redirect/runners',
+  'server/redirect/preload.ts',
   'server/in-process/connection',
   'server/in-process/network',
   'server/project/small-files.ts server/project/env-syntax.ts server/project/env-paths.ts',
@@ -420,12 +422,16 @@ t.test('only these files keep state that lives as long as the process', async (t
     'server/in-process/web-ports.ts',
     'server/project/small-files.ts',
     'server/redirect/address-guard.ts',
+    'server/redirect/runners/jest.ts',
+    'server/redirect/runners/node-test.ts',
+    'server/redirect/runners/vitest.ts',
     'server/testing/described-servers.ts',
     'server/testing/loading/engine.ts',
     'server/testing/loading/library.ts',
     'server/testing/loading/loader.ts',
     'server/testing/loading/register.ts',
     'server/testing/server-in-use.ts',
+    'server/testing/test-reports.ts',
   ]);
 });
 

@@ -17,6 +17,7 @@ import { nextIteration } from '../../datatypes/event-loop.js';
 import type { UrlLogin } from '../clients/state/transport.js';
 import { type Address, addressKey, hostKey, isHostName, isIpHost } from './address.js';
 import { connectError } from './connect-error.js';
+import type { FollowedTests } from './followed-tests.js';
 import { OwnSockets } from './own-sockets.js';
 import { ReplacedMethod } from './replaced-method.js';
 import type { Routes } from './routes.js';
@@ -102,6 +103,8 @@ export interface Outside {
   useProject(read: () => GuardedProject): void;
   readonly project: GuardedProject | null;
   readonly routes: Routes | null;
+  /** @internal */
+  tests?: FollowedTests;
 }
 
 interface ConnectOptions {
@@ -269,6 +272,7 @@ class AddressGuard {
   } {
     const { activePreset: preset, outside } = this;
     outside?.isolate();
+    outside?.tests?.look();
     preset?.update();
     const address = this.aliases.get(addressKey(given)) ?? this.withoutStandIn(given);
     const router = [...this.routers].findLast((one) => one.has(address));

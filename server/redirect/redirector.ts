@@ -21,6 +21,7 @@ import { followRoutes } from './child-variables.js';
 import { connectError } from './connect-error.js';
 import { passToDescendants } from './descendants.js';
 import { FailedConnections } from './failed-connections.js';
+import type { FollowedTests } from './followed-tests.js';
 import { Gateways } from './gateways.js';
 import { guardGlide, guardGlideAddOn, isGlideSocket, type NativeRouter } from './glide.js';
 import { inheritRoutes, LOST_ROUTES } from './inheritance.js';
@@ -50,6 +51,7 @@ export class Redirector implements Outside, NativeRouter {
   /** From the parent process or thread. */
   routes: Routes | null;
   project: GuardedProject | null = null;
+  tests?: FollowedTests;
   /** For `Routes`, once there is a descendant. */
   private started: string | undefined;
   private fileVariables: Env | undefined;
@@ -177,7 +179,10 @@ export class Redirector implements Outside, NativeRouter {
       socket.prependOnceListener('connect', report);
     }
     const isDown = isMarkedDown(run, to.port);
-    if (isServed && !isDown && !('encrypted' in socket)) return dial(to);
+    if (isServed && !isDown && !('encrypted' in socket)) {
+      this.nameWorkerOf(socket);
+      return dial(to);
+    }
     // The server has no certificate for the address, so a TLS socket is linked to a plain one.
     const open = () => {
       if (isDown) throw connectError('ECONNREFUSED', address);
@@ -206,6 +211,16 @@ export class Redirector implements Outside, NativeRouter {
     const events: EventEmitter = socket;
     events.once(errorMonitor, hint).once('connect', () => events.off(errorMonitor, hint));
     return undefined;
+  }
+
+  /** Workers share the servers of `exec`, which must tell their commands apart for a report. */
+  private nameWorkerOf(socket: Socket): void {
+    const worker = this.routes?.reportsTests ? this.tests?.worker : undefined;
+    if (worker === undefined) return;
+    socket.prependOnceListener('connect', () => {
+      const address = `${socket.localAddress}:${socket.localPort}`;
+      appendEvent(this.routes?.run, { kind: 'worker-connected', address, worker });
+    });
   }
 
   /** Whether this is vitest's main process under `--isolate`: see `watchSharedUse` in hints.ts. */
@@ -299,6 +314,7 @@ export class Redirector implements Outside, NativeRouter {
       variables: this.fileVariables ?? {},
       added: undefined,
       testWorker,
+      reportedWorker: routes?.reportsTests ? this.tests?.worker : undefined,
       ips: replaced.length === 0 ? routes?.ips : undefined,
       isolation: routes?.isolation && isolationOf(entry, process.env),
       listening: routes?.listening?.filter((key) => !replaced.includes(key)),

@@ -27,6 +27,10 @@ export interface Routes {
   readonly testWorker?: string | undefined;
   /** Under `valkey-ts exec`: its run directory. */
   readonly run?: string | undefined;
+  /** With `VALKEY_TS_REPORT`: `exec` wants to hear of failed tests. */
+  readonly reportsTests?: boolean | undefined;
+  /** Then: the ancestor that runs tests, whose reports get the commands of this process. */
+  readonly reportedWorker?: string | undefined;
   /** With `--programs`: a server that the command starts at a routed address takes that address over. */
   readonly hasPrograms?: boolean | undefined;
   /** With `--listen`: the addresses that reach the server without redirection, by `addressKey`. */

@@ -3,10 +3,13 @@
  * Unlike a socket, a file can be used synchronously: in a preload, and just before a process exits.
  */
 
-import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs from 'node:fs';
 import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import type { CountedRejection, Rejections } from '../context/rejections.js';
 import { realPath } from './address.js';
+
+/** A test's spies must not see these calls. */
+const { existsSync, readFileSync, rmSync, writeFileSync } = fs;
 
 const VARIABLES_FILE = 'variables.json';
 const EVENTS_FILE = 'events.jsonl';
@@ -15,8 +18,9 @@ const REJECTION_BATCH = 1000;
 
 /** What a process of the command tells `exec`. An address is given by its `addressKey`. */
 export type RunEvent =
-  | { readonly kind: 'server-started' | 'vitest-listens' }
+  | { readonly kind: 'server-started' | 'test-failed' | 'vitest-listens' }
   | { readonly kind: 'vitest-connected'; readonly localPort: number | undefined }
+  | { readonly kind: 'worker-connected'; readonly address: string; readonly worker: string }
   | { readonly kind: 'warning'; readonly text: string }
   | ({ readonly kind: 'rejected' } & CountedRejection)
   | { readonly kind: 'connect-failed' | 'connect-recovered'; readonly address: string };
@@ -44,7 +48,11 @@ export function reportServer(run: string | undefined, { observers }: Rejections)
 export function appendEvent(run: string | undefined, event: RunEvent): void {
   if (run === undefined) return;
   try {
-    appendFileSync(join(run, EVENTS_FILE), `${JSON.stringify(event)}\n`);
+    // `appendFileSync` would call the module's current `writeFileSync`.
+    writeFileSync(join(run, EVENTS_FILE), `${JSON.stringify(event)}\n`, {
+      encoding: 'utf8',
+      flag: 'a',
+    });
   } catch {
     // The run has ended, or this process may not write there. Neither must fail a test.
   }

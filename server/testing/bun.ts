@@ -17,10 +17,8 @@ function runsAlone(): boolean {
   }
 }
 
-const helpers = helpersFor(
-  (suite) => addPlainHooks(suite, { afterAll, afterEach, beforeAll, beforeEach }, runsAlone),
-  // Bun does not tell a hook whether its test has failed.
-  (_, unknown) => unknown(),
+const helpers = helpersFor((suite) =>
+  addPlainHooks(suite, { afterAll, afterEach, beforeAll, beforeEach }, runsAlone),
 );
 
 /** Starts a server for the tests of this file or suite. */

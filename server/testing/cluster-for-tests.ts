@@ -1,6 +1,7 @@
 /** One cluster for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
 
 import type { Checkpoint } from '../in-process/checkpoint.js';
+import type { Reported } from '../in-process/report/recording.js';
 import type {
   Clock,
   ClusterOptions,
@@ -44,9 +45,9 @@ export class ClusterForTests<C extends Clock = Clock> {
     return this.started?.cluster.nodes ?? [];
   }
 
-  /** What the report of a failed test is about; null if there is no cluster. @internal */
-  get subject(): ValkeyCluster | null {
-    return this.started?.cluster ?? null;
+  /** @internal */
+  reported(): Reported[] {
+    return this.started?.cluster.reported() ?? [];
   }
 
   /** @internal */

@@ -11,6 +11,7 @@ import { Loopback } from '../in-process/connection/loopback.js';
 import { A_CLOCK_NAME } from '../in-process/data-options.js';
 import { CLUSTER_OPTIONS, SERVER_OPTIONS } from '../in-process/options.js';
 import { planOf } from '../in-process/plan.js';
+import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import type {
   ClusterOptions,
@@ -30,7 +31,7 @@ import type { StartupPlan } from '../startup/plan.js';
 import { unref } from './linger.js';
 
 /** A single server, or a `Deployment`. @internal */
-export type Started = Pick<Deployment, 'nodes' | 'ready' | 'serverAt' | 'servers'>;
+export type Started = Pick<Deployment, 'nodes' | 'ready' | 'reported' | 'serverAt' | 'servers'>;
 
 /** A single server needs no port, and `useServer` can replace it. */
 function isSingle({ isCluster, sentinel }: DescribedServer): boolean {
@@ -133,7 +134,8 @@ function alone(options: ServerOptions, described?: DescribedServer): Started {
   const { server, ready } = startForTests({ ...options, listen: false }, described);
   server.web.unref();
   if (addressGuard.preset?.haveTestsEnded) Loopback.of(server.engine).release();
-  return { nodes: [server], servers: [server], serverAt: () => server, ready };
+  const reported = (): Reported[] => [server.reported('')];
+  return recorded({ nodes: [server], servers: [server], serverAt: () => server, ready, reported });
 }
 
 function deployed(described: DescribedServer, given: ClusterOptions): Started {
@@ -142,7 +144,21 @@ function deployed(described: DescribedServer, given: ClusterOptions): Started {
   const release = () => unref(deployment.servers);
   release();
   deployment.ready.then(release, release);
-  return deployment;
+  return recorded(deployment);
+}
+
+/** Records the commands if failed tests get reports. */
+function recorded(started: Started): Started {
+  const tests = addressGuard.outside?.tests;
+  if (tests === undefined) return started;
+  const record = (): void => {
+    for (const server of started.servers) server.startRecorder();
+  };
+  record();
+  // Replicas and Sentinels start later.
+  started.ready.then(record, () => {});
+  tests.confirmAtEnd();
+  return started;
 }
 
 /** The servers of the file other than the default one. */
@@ -151,6 +167,10 @@ class DescribedServers {
 
   get all(): ValkeyServer[] {
     return [...this.started.values()].flatMap(({ servers }) => servers);
+  }
+
+  reported(): Reported[][] {
+    return [...this.started.values()].map((one) => one.reported());
   }
 
   /** As `at`, for an address that the preset serves. */

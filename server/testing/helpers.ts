@@ -1,6 +1,5 @@
 /** `useServer` and `useCluster`, for the hooks of any test runner. */
 
-import { type Failure, reportFailure, reportFolder, tell } from '../in-process/report/failures.js';
 import type { ManualClock } from '../index.js';
 import { ClusterForTests, type UseClusterOptions } from './cluster-for-tests.js';
 import { ServerForTests, type UseServerOptions } from './server-for-tests.js';
@@ -9,14 +8,6 @@ import type { Suite } from './suite.js';
 
 /** Adds the hooks that lead a suite through its lifecycle to the current file or `describe` block. @internal */
 export type AddHooks = (suite: Suite) => void;
-
-/**
- * Has `report` called after each failed test of the present file or suite, before the next one begins.
- *
- * @param unknown - To be called if the runner does not tell whether a test has failed.
- * @internal
- */
-export type OnFailure = (report: (failure: Failure) => void, unknown: () => void) => void;
 
 /** The type of `useServer` for each test runner. */
 export interface UseServer {
@@ -41,23 +32,10 @@ export interface UseCluster {
 type ForTests = ServerForTests<ManualClock> | ClusterForTests<ManualClock>;
 
 /** @internal */
-export function helpersFor(
-  addHooks: AddHooks,
-  onFailure: OnFailure,
-): { useServer: UseServer; useCluster: UseCluster } {
+export function helpersFor(addHooks: AddHooks): { useServer: UseServer; useCluster: UseCluster } {
   // Code under test may create its clients before `useServer` is called: they wait for the server.
   serversInUse.isExpecting = serversInUse.suites.length === 0;
-  let hasApologized = false;
-  const apologize = () => {
-    if (!hasApologized)
-      tell('this runner does not tell which tests fail: call server.report() yourself');
-    hasApologized = true;
-  };
   const use = <T extends ForTests>(tests: T): T => {
-    const report = (failure: Failure) => {
-      if (tests.subject !== null) reportFailure(tests.subject, failure);
-    };
-    if (reportFolder() !== '') onFailure(report, apologize);
     addHooks(tests.suite);
     tests.suite.declare();
     return tests;

@@ -1,14 +1,6 @@
 /** The hooks for runners that have `beforeAll`, `beforeEach`, `afterEach` and `afterAll`. */
-import type { Suite, TestRun } from './suite.js';
-import type { VitestTask } from './vitest-failures.js';
-
-/** @internal */
-export interface Hooks {
-  beforeAll(hook: () => unknown): unknown;
-  beforeEach(hook: (context: { task: VitestTask }) => unknown): unknown;
-  afterEach?(hook: () => unknown): unknown;
-  afterAll(hook: () => unknown): unknown;
-}
+import type { Hooks, TestRun } from '../redirect/runners/boundaries.js';
+import type { Suite } from './suite.js';
 
 type Names = readonly [beforeAll: string, beforeEach: string, afterAll: string];
 
@@ -39,30 +31,15 @@ export function globalHooks(
  */
 export function addPlainHooks(suite: Suite, hooks: Hooks, runsAlone = () => true): void {
   let overlapping: TestRun[] = [];
-  addOuterHooks(suite, hooks);
+  hooks.beforeAll(() => suite.enter());
+  hooks.afterAll(() => {
+    suite.leave();
+    return suite.end();
+  });
   hooks.beforeEach(() => {
     const test: TestRun = { isOver: () => !overlapping.includes(test) };
     overlapping = runsAlone() ? [] : [...overlapping, test];
     return suite.startTest(test);
   });
   hooks.afterEach?.(() => void overlapping.shift());
-}
-
-function addOuterHooks(suite: Suite, hooks: Hooks): void {
-  hooks.beforeAll(() => suite.enter());
-  hooks.afterAll(() => {
-    suite.leave();
-    return suite.end();
-  });
-}
-
-/** vitest runs `afterAll` hooks in reverse order, and the function that `beforeEach` returns after `afterEach`. @internal */
-export function addVitestHooks(suite: Suite, hooks: Hooks): void {
-  addOuterHooks(suite, hooks);
-  hooks.beforeEach(async ({ task }) => {
-    const isOver = () => task.result?.duration !== undefined || task.result?.state === 'skip';
-    const test = { id: task, group: task.suite ?? null, isOver };
-    await suite.startTest(test);
-    return () => suite.endTest(test);
-  });
 }

@@ -1,5 +1,6 @@
 /** One server for all tests of a file or suite. It is created when it is first used, which may be while the file loads. */
 import { Checkpoint } from '../in-process/checkpoint.js';
+import type { Reported } from '../in-process/report/recording.js';
 import type { Clock, ServerOptions, StartedServer, ValkeyServer } from '../index.js';
 import { defaultDescription, presetOptions, startForTests } from './described-servers.js';
 import { unref } from './linger.js';
@@ -86,9 +87,9 @@ export class ServerForTests<C extends Clock = Clock> {
     return this.started === null ? [] : [this.started.server];
   }
 
-  /** What the report of a failed test is about; null if there is no server. @internal */
-  get subject(): ValkeyServer | null {
-    return this.started?.server ?? null;
+  /** @internal */
+  reported(): Reported[] {
+    return this.servers.map((server) => server.reported(''));
   }
 
   /** @internal */

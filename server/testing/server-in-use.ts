@@ -8,6 +8,7 @@
 import { SystemClock } from '../../datatypes/clock.js';
 import { claims } from '../in-process/connection/claimed-addresses.js';
 import type { ClientRoute, LocalServer, RouteTarget } from '../in-process/connection/route.js';
+import type { Reported } from '../in-process/report/recording.js';
 import type { ValkeyServer } from '../index.js';
 import { BUILT_IN_MODULES } from '../modules/names.js';
 import { type Address, addressKey } from '../redirect/address.js';
@@ -30,6 +31,7 @@ export interface SuiteInUse {
   readonly isDeclaredEarly: boolean;
   /** Empty before they are created, and after `tests.stop()`. */
   readonly servers: readonly ValkeyServer[];
+  reported(): readonly Reported[];
   /** Creates the servers, unless they exist or were stopped. Resolves when they are ready. */
   wake(): Promise<void> | null;
 }
@@ -190,6 +192,19 @@ class ServersInUse {
   /** The servers that no test has asked for. */
   get implicitServers(): ValkeyServer[] {
     return [...this.implicit.values(), ...describedServers.all];
+  }
+
+  /** For each server or cluster that a test may use now, its nodes. The default one comes first. */
+  reported(): (readonly Reported[])[] {
+    const ofSuites = this.suites.filter(({ stage }) => stage !== 'ended').reverse();
+    const isOfSuite = this.suites.some(({ servers }) => servers.some((one) => one === this.chosen));
+    const chosen = this.chosen === null || isOfSuite ? [] : [this.chosen];
+    return [
+      ...chosen.map((server) => [server.reported('')]),
+      ...ofSuites.map((suite) => suite.reported()),
+      ...[...this.implicit.values()].map((server) => [server.reported('')]),
+      ...describedServers.reported(),
+    ].filter(({ length }) => length > 0);
   }
 
   private implicitServer(key: string): ValkeyServer {

@@ -7,9 +7,11 @@ import { EngineConnection } from '../in-process/connection/engine-connection.js'
 import type { RouteTarget } from '../in-process/connection/route.js';
 import { testFile } from '../in-process/connection/test-file.js';
 import { tell } from '../in-process/report/failures.js';
+import type { Reported } from '../in-process/report/recording.js';
 import type { ValkeyServer } from '../index.js';
 import { type Address, addressKey } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
+import type { SuiteSteps, TestRun } from '../redirect/runners/boundaries.js';
 import { linger } from './linger.js';
 import { type Stage, type SuiteInUse, serversInUse } from './server-in-use.js';
 
@@ -27,6 +29,8 @@ export interface Subject {
   /** Empty before it is created, and after `tests.stop()`. */
   readonly servers: readonly ValkeyServer[];
   readonly isStopped: boolean;
+  /** Empty while it has no servers. */
+  reported(): readonly Reported[];
   /** Creates it, unless it exists. */
   create(): { readonly ready: Promise<void> };
   /** Restarts what a test has closed. */
@@ -36,18 +40,6 @@ export interface Subject {
   resetTo(checkpoints: readonly Checkpoint[] | null): Promise<void>;
   /** Closes it. The next `create` makes a new one. */
   discard(): Promise<void>;
-}
-
-/** What a runner tells about a test. @internal */
-export interface TestRun {
-  /** Stands for the test in all suites around it. Only runners with concurrent suites have to tell. */
-  readonly id?: object;
-  /** Stands for the `describe` block around the test; undefined if the runner does not tell. */
-  readonly group?: unknown;
-  /** Whether the runner skips `beforeEach` for it, so that it expects the data of `beforeAll`. */
-  readonly hasNoHooks?: boolean;
-  /** Whether it has ended. A runner may skip the hook that reports the end, for example after another has failed. */
-  isOver(): boolean;
 }
 
 /** Iterations of the event loop in which a client of this process connects and sends its first commands. */
@@ -62,7 +54,7 @@ const A_RESET: Requirement = {
 };
 
 /** @internal */
-export class Suite implements SuiteInUse {
+export class Suite implements SuiteSteps, SuiteInUse {
   stage: Stage = 'declared';
   isDeclaredEarly = false;
   private readonly subject: Subject;
@@ -87,6 +79,10 @@ export class Suite implements SuiteInUse {
 
   get servers(): readonly ValkeyServer[] {
     return this.subject.servers;
+  }
+
+  reported(): readonly Reported[] {
+    return this.subject.reported();
   }
 
   /** Takes the options that concern the suite, and reserves the addresses. @returns The options of the server. */
@@ -177,6 +173,7 @@ export class Suite implements SuiteInUse {
 
   /** Before a test and its hooks. Nothing is reset while another test is running, such as its parent. */
   async startTest(test: TestRun): Promise<void> {
+    addressGuard.outside?.tests?.confirm();
     for (const one of this.running) {
       const isRetried = one.id !== undefined && one.id === test.id;
       if (isRetried || one.isOver()) this.running.delete(one);

@@ -1,20 +1,13 @@
 /** For vitest: `const tests = useServer()`, then `tests.server` in each test. */
-import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { helpersFor, type OnFailure, type UseCluster, type UseServer } from './helpers.js';
-import { addVitestHooks } from './hooks.js';
-import { failureInVitest } from './vitest-failures.js';
+import { afterAll, beforeAll, beforeEach } from 'vitest';
+import { helpersFor, type UseCluster, type UseServer } from './helpers.js';
+import { hookIntoVitest } from './vitest-hooks.js';
 
 export type { ClusterForTests, UseClusterOptions } from './cluster-for-tests.js';
 export type { UseCluster, UseServer } from './helpers.js';
 export type { ServerForTests, UseServerOptions } from './server-for-tests.js';
 
-const onFailure: OnFailure = (report) =>
-  void afterEach(({ task }) => failureInVitest(task, report));
-
-const helpers = helpersFor(
-  (suite) => addVitestHooks(suite, { afterAll, afterEach, beforeAll, beforeEach }),
-  onFailure,
-);
+const helpers = helpersFor((suite) => hookIntoVitest(suite, { afterAll, beforeAll, beforeEach }));
 
 /** Starts a server for the tests of this file or suite. */
 export const useServer: UseServer = helpers.useServer;

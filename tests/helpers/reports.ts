@@ -32,5 +32,6 @@ export function leavesReports(t: Test, cwd: string, program: string, ...args: st
     events: [{ words: ['SET'] }, { words: ['GET', 'session'], reply: '$4\r\nopen\r\n' }],
     keys: [{ name: 'session', ttlMs: 1000 }],
   });
-  t.strictSame([closed.failure, closed.events], ['closed early', []]);
+  t.matchStrict(closed.failure, /^closed early\n {4}at .*suite\.cjs:18:/);
+  t.strictSame(closed.events, []);
 }

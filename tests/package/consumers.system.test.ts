@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
+import { checkBoundaries, checkReports } from '../helpers/runners.js';
 
 const EXAMPLES = join(ROOT, 'docs/examples');
 /** Projects whose tests run with the installed package. */
@@ -156,6 +157,16 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     if (IS_FULL_RUN)
       leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
   });
+
+  for (const [kind, setup, ...flags] of [
+    ['vitest', 'exec', '--sequence.hooks=list'],
+    ['jest', 'preset'],
+    ['mocha', 'exec'],
+  ] as const) {
+    const runner = { flags, installed: path, kind };
+    await t.test(`resets under ${kind}`, (t) => checkBoundaries(t, runner));
+    await t.test(`reports of ${kind} with ${setup}`, (t) => checkReports(t, runner, setup));
+  }
 
   for (const project of readdirSync(CONSUMERS).filter((name) => !ALREADY_RUN.includes(name))) {
     await t.test(`the tests of the project ${project} pass`, FULL_RUN_ONLY, async () => {

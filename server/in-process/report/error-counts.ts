@@ -1,5 +1,6 @@
 /** Groups and counts error replies, including those whose events are dropped. */
 import type { ErrorGroup } from '../../../console/data/setup.js';
+import type { RecordedCommand } from './events.js';
 import { withoutEchoedPasswords } from './secrets.js';
 
 const MAX_GROUPS = 100;
@@ -17,22 +18,26 @@ export class ErrorCounts {
   /** In the order of their first occurrence. */
   readonly groups = new Map<string, ErrorGroup>();
 
-  /** @returns The key of its group. */
-  count(name: string, message: string, origin: string): string {
-    const command = name.slice(0, MAX_COMMAND_BYTES);
+  /**
+   * @param isCall - Whether a script or a transaction has run the command.
+   * @returns The key of its group. If there is no room for that, it is counted under the empty key.
+   */
+  count({ client, names, words }: RecordedCommand, reply: string, isCall: boolean): string {
+    const name = names[0]?.replace('|', ' ').toUpperCase() ?? words[0] ?? '';
+    const [command, origin] = [name.slice(0, MAX_COMMAND_BYTES), isCall ? client : ''];
+    const message = reply.slice(1).replace('\r\n', '');
     const text = withoutEchoedPasswords(message).slice(0, MAX_TEXT_BYTES);
     const isRoutine = ROUTINE.test(`${command} ${text}`);
     const key = `${isRoutine} ${origin} ${command} ${text.replace(VARYING, '')}`;
-    return this.add(key, { command, text, origin, isRoutine, count: 1 });
+    this.add(key, { command, text, origin, isRoutine, count: 1 });
+    return key;
   }
 
-  /** @returns The key under which it is counted. */
-  add(wanted: string, group: ErrorGroup): string {
+  add(wanted: string, group: ErrorGroup): void {
     const { groups } = this;
     const fits = groups.has(wanted) || groups.size < MAX_GROUPS / (group.isRoutine ? 2 : 1);
     const key = fits ? wanted : '';
     const earlier = groups.get(key) ?? { ...(fits ? group : OTHERS), count: 0 };
     groups.set(key, { ...earlier, count: earlier.count + group.count });
-    return key;
   }
 }

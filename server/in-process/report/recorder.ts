@@ -179,10 +179,9 @@ export class Recorder implements Tracer {
   /** @param failed - The request itself, or one of its calls. */
   private countError(request: Command, failed: Command, reply: string): void {
     const { event } = failed;
-    const name = event.names[0]?.replace('|', ' ').toUpperCase() ?? event.words[0] ?? '';
-    const origin = failed === request ? '' : event.client;
-    event.errorKey = this.errors.count(name, reply.slice(1).replace('\r\n', ''), origin);
-    const { count, isRoutine } = this.errors.groups.get(event.errorKey) ?? {};
+    const { groups } = this.errors;
+    event.errorKey = this.errors.count(event, reply, failed !== request);
+    const { count, isRoutine } = groups.get(event.errorKey) ?? groups.get('') ?? {};
     if (isRoutine && count !== 1) return;
     if (failed !== request) request.calls?.keepError(failed, event.keys, count === 1);
     this.events.keepError(request, event.keys, count === 1);

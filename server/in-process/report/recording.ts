@@ -41,7 +41,7 @@ export class Recording {
   readonly passwords = new Set<string>();
   private readonly events = new FairShare<SourcedEvent>(MAX_EVENTS, sizeOf);
   private readonly errors = new ErrorCounts();
-  private readonly keys = new FairShare<RecordedKey>(MAX_DATA_BYTES, bytesOf);
+  private keys = new FairShare<RecordedKey>(MAX_DATA_BYTES, bytesOf);
   private eventCount = 0;
   private keyCount = 0;
   private hasRecorder = false;
@@ -92,6 +92,11 @@ export class Recording {
     this.events.add(shown);
     this.eventCount += recorder.events.count - hidden;
     return shown;
+  }
+
+  takeDataOf(earlier: Recording): void {
+    this.keys = earlier.keys;
+    this.keyCount = earlier.keyCount;
   }
 
   get droppedEvents(): number {

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../context/own-files.js';
+import { reportFolder } from '../../in-process/report/failures.js';
 import { pointVariables } from '../../project/point-variables.js';
 import { addressesOf, type ProjectFile } from '../../project/project-file.js';
 import { RESTRICTIONS } from '../../project/resolve-options.js';
@@ -76,8 +77,11 @@ export function environmentFor(
     run,
     only((name) => name === ROUTES_VARIABLE || isUsualVariable(name)),
   );
-  const flag = preloadFlag(preloadPath(run), run);
+  const preload = preloadPath(run);
+  const flag = preloadFlag(preload, run);
   env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
+  if (routes.reportsTests)
+    env.MOCHA_OPTIONS = `${env.MOCHA_OPTIONS ?? ''} --require "${preload}"`.trim();
   writeNodeWrapper(run, flag);
   preferWrapper(env, run);
   const warning = routes.hasPrograms && addPrograms(env, run, flag);
@@ -134,6 +138,7 @@ export function routesOf(
     started: startedDirectory(run),
     variables: {},
     run,
+    reportsTests: reportFolder() !== '' || undefined,
     hasPrograms: file.programs,
     isolation: args.isolates ? 'possible' : undefined,
     restrictions: Object.fromEntries(restrictions.map((name) => [name, args.config.text(name)])),

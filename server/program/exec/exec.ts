@@ -11,9 +11,10 @@ import { resolve } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../../clients/process-transport.js';
 import { FatalConfigError } from '../../config/file.js';
 import { DATA_NAMES } from '../../config/file-path.js';
-import { tell } from '../../in-process/report/failures.js';
+import { reportFolder, tell } from '../../in-process/report/failures.js';
 import { EnvFiles } from '../../project/env-files.js';
 import { addressesOf, findProjectFile, type ProjectFile } from '../../project/project-file.js';
+import { acceptTestMessages } from '../../redirect/test-messages.js';
 import {
   addressesIn,
   type Env,
@@ -53,6 +54,7 @@ export async function exec(given: readonly string[]): Promise<void> {
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
     if (args.isolates) acceptRequests(run);
+    if (reportFolder() !== '') acceptTestMessages(run);
     const { planned, variables } = await planAll(file, envFiles, args, given);
     const opened = await openEarly(early, planned, args);
     const startEngines = () => RunServers.start(planned, file, args, run, early, opened);

@@ -1,23 +1,73 @@
-/** `VALKEY_TS_REPORT` under `valkey-ts exec`: one report of all servers, if the run fails. */
+/** `VALKEY_TS_REPORT` under `valkey-ts exec`: a report for each failed test, or else one of all servers if the run fails. */
 import { basename } from 'node:path';
-import { reportFailure } from '../../in-process/report/failures.js';
+import { SystemClock } from '../../../datatypes/clock.js';
+import { nextIteration } from '../../../datatypes/event-loop.js';
+import { machineOffsetMs } from '../../../datatypes/true-timers.js';
 import { Recording, type Reported } from '../../in-process/report/recording.js';
-import { type ReportOptions, writeRecording } from '../../in-process/report/report.js';
+import { reportFailure } from '../../in-process/report/report-files.js';
+import { TestReports } from '../../in-process/report/test-reports.js';
 import type { ValkeyServer } from '../../index.js';
+import { readEvents } from '../../redirect/run-directory.js';
+import {
+  TESTS_POLL_MS,
+  type TestMessage,
+  takeMessages,
+  waitingMessages,
+} from '../../redirect/test-messages.js';
 import type { RunningServer } from './servers.js';
+
+const NO_TEST = 'no failed test was seen, so this is the report of the whole run';
 
 export class RunReport {
   private readonly recording = new Recording();
+  private readonly tests = new TestReports();
   private readonly running: readonly RunningServer[];
+  private readonly run: string;
   private readonly tell: (text: string) => void;
   /** The servers of each worker that is not in `recording` yet, by its number. */
   private readonly workers = new Map<number, readonly ValkeyServer[]>();
   private hadWorkers = false;
 
-  constructor(running: readonly RunningServer[], tell: (text: string) => void) {
+  constructor(running: readonly RunningServer[], run: string, tell: (text: string) => void) {
     this.running = running;
+    this.run = run;
     this.tell = tell;
     for (const { deployment } of running) deployment.servers.forEach(record);
+    new SystemClock({ keepsAlive: false }).every(
+      () => TESTS_POLL_MS,
+      () => {
+        const names = waitingMessages(run);
+        // First the requests that a test has sent without waiting for their replies.
+        if (names.length > 0) nextIteration(() => this.answer(names));
+      },
+    );
+  }
+
+  /** Call it when the command has ended, too. */
+  answer(names = waitingMessages(this.run)): void {
+    takeMessages(this.run, names, (message) => {
+      try {
+        if (message.kind === 'capture') this.capture(message);
+        else this.tests.finish(message.id, message.failure);
+      } catch (error) {
+        this.tell(`the report of a test cannot be written: ${(error as Error).message}`);
+      }
+    });
+  }
+
+  private capture({ env, id, port, startMs, worker }: TestMessage & { kind: 'capture' }): void {
+    const copies = [...this.workers.values()].find(([first]) => first?.port === port);
+    const servers =
+      copies?.map((copy) => [copy.reported('')]) ??
+      this.running.map(({ deployment }) => deployment.reported());
+    const owners = this.ownersOfConnections();
+    const isOthers = (peer: string): boolean => (owners.get(peer) ?? worker) !== worker;
+    this.tests.capture(id, servers, { isOthers, startMs: startMs - machineOffsetMs() }, env);
+  }
+
+  private ownersOfConnections(): Map<string, string> {
+    const events = readEvents(this.run).filter((one) => one.kind === 'worker-connected');
+    return new Map(events.map(({ address, worker }) => [address, worker]));
   }
 
   beginWorker(number: number, copies: readonly ValkeyServer[]): void {
@@ -33,15 +83,20 @@ export class RunReport {
     this.workers.delete(number);
   }
 
-  /** Throws nothing. @param program - The command without its arguments, which may include a password. */
-  write(program: string, failure: string): void {
+  /**
+   * Reports the run, unless failed tests explain its failure. Throws nothing.
+   *
+   * @param program - The command without its arguments, which may include a password.
+   */
+  write(program: string, failure: string, isRejected: boolean): void {
     const { recording } = this;
+    const kinds = new Set(isRejected ? [] : readEvents(this.run).map(({ kind }) => kind));
+    if (kinds.has('test-failed')) return;
+    if (kinds.has('worker-connected')) this.tell(NO_TEST);
     for (const number of this.workers.keys()) this.endWorker(number);
     for (const [i, { deployment }] of this.running.entries())
       this.add(this.hadWorkers ? 'shared' : '', i, () => deployment.reported());
-    const report = (path: string, options: ReportOptions) =>
-      writeRecording(path, recording, options);
-    reportFailure({ report }, { title: `exec ${basename(program)}`, error: failure });
+    reportFailure(recording, { title: `exec ${basename(program)}`, error: failure });
     if (recording.droppedEvents > 0)
       this.tell(`earlier events that were dropped from the report: ${recording.droppedEvents}`);
   }

@@ -78,7 +78,7 @@ export class RunServers {
     this.run = run;
     this.hints = new Hints(run, tell);
     running.flatMap(({ deployment }) => deployment.servers).forEach(this.watch);
-    this.report = reportFolder() === '' ? null : new RunReport(running, tell);
+    this.report = reportFolder() === '' ? null : new RunReport(running, run, tell);
   }
 
   private readonly watch = (server: ValkeyServer): void => {
@@ -119,13 +119,15 @@ export class RunServers {
     await interrupts.waitForClients(() => hints.hasClients, tell);
     // The last messages are worth waiting for, as nobody needs the servers anymore.
     this.stopBuffering();
+    this.report?.answer();
     const events = readEvents(this.run);
     if (hasStarted) hints.finish(events, routes, args.command, code);
     if (this.workerCount?.() === 0) tell(NO_WORKERS);
     const summary = this.summary.finish(events);
     const isRejected = args.failsOnRejections && summary !== '';
     const failure = `The command exited with code ${code}.\n${summary}`;
-    if (hasStarted && (code !== 0 || isRejected)) this.report?.write(args.command[0], failure);
+    if (hasStarted && (code !== 0 || isRejected))
+      this.report?.write(args.command[0], failure, isRejected);
     const isSaved = await saveAll(this.running, tell);
     if (summary !== '') tell(summary);
     if (!isSaved) tell('the data could not be saved');

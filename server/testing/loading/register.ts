@@ -21,6 +21,7 @@ import type {
 import { howToStop, isLocal, mayBeTaken } from '../../redirect/local-servers.js';
 import { workerId } from '../../redirect/routes.js';
 import { keysOfSameServer } from '../../redirect/routing.js';
+import { afterNodeTests } from '../../redirect/runners/node-test.js';
 import {
   addressesIn,
   DEFAULT_ADDRESS,
@@ -32,12 +33,11 @@ import {
 import { watchFileEnd } from './file-end.js';
 import { isLibraryLoaded, library } from './library.js';
 import { IS_MAIN_REALM } from './main-realm.js';
-import { afterNodeTests } from './node-test-end.js';
 
 type GuardModule = typeof import('./guard.js');
 type PresetModule = typeof import('../preset.js');
 
-const { addressGuard } = require('./guard.cjs') as GuardModule;
+const { addressGuard, mochaHooks: ofPreload } = require('./guard.cjs') as GuardModule;
 const outside = addressGuard.outside as Outside;
 const project = outside.project as GuardedProject;
 const loaded = () => library()['server/testing/preset.ts'] as PresetModule;
@@ -203,7 +203,7 @@ if (!(REGISTERED in globalThis)) {
 }
 
 /** mocha reads this export of a module that it has loaded with `--require`. @internal */
-export const mochaHooks = { afterAll: afterTests };
+export const mochaHooks = { ...ofPreload, afterAll: afterTests };
 
 /**
  * Returns the server that `valkey-ts/register` redirects connections to. This is the active `useServer` server if there

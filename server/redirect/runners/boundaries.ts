@@ -1,0 +1,78 @@
+/**
+ * What the file of each test runner supplies: where a test begins and ends. A test lasts from before its first fixture or
+ * hook until after its last cleanup.
+ *
+ * A reset has to hold the test up, so it needs hooks, which only `useServer` can add. A report only listens, so it also
+ * works from the preload.
+ */
+
+/** One attempt of a test, for a reset. @internal */
+export interface TestRun {
+  /** Stands for the test in all suites around it. Only runners with concurrent suites have to tell. */
+  readonly id?: object;
+  /** Stands for the `describe` block around the test; undefined if the runner does not tell. */
+  readonly group?: unknown;
+  /** Whether the runner skips `beforeEach` for it, so that it expects the data of `beforeAll`. */
+  readonly hasNoHooks?: boolean;
+  /** Whether it has ended. A runner may skip the hook that reports the end, for example after another has failed. */
+  isOver(): boolean;
+}
+
+/** One call of `useServer` or `useCluster`, as testing/suite.ts implements it. @internal */
+export interface SuiteSteps {
+  enter(): Promise<void>;
+  startTest(test: TestRun): Promise<void>;
+  endTest(test: TestRun): Promise<void>;
+  leave(): void;
+  end(): Promise<void>;
+}
+
+/** @internal */
+export interface Hooks {
+  beforeAll(hook: () => unknown): unknown;
+  beforeEach(hook: (context: object) => unknown): unknown;
+  afterEach?(hook: () => unknown): unknown;
+  afterAll(hook: () => unknown): unknown;
+}
+
+/** The runner's final verdict on a test, or on a block whose own hook has failed. @internal */
+export interface Verdict {
+  readonly title: string;
+  readonly errors: readonly unknown[];
+  /** Where it is declared, as a path or a stack. For errors without a place, such as a timeout. */
+  readonly place?: string | undefined;
+}
+
+/** Any object of the runner may stand for a test. Times are those of `elapsedNow`. @internal */
+export interface TestListener {
+  /** When the last test ended. */
+  readonly idleSinceMs: number;
+  /** Also for a retry, which forgets the earlier attempt. */
+  begin(test: object, startMs?: number): void;
+  /** At each error, before any cleanup. What has not begun, such as a block, counts from `idleSinceMs`. */
+  fail(test: object): void;
+  /** @param verdict - Only if it has failed for good. */
+  end(test: object, verdict?: Verdict): void;
+  /** Runs code that reads the runner's private state. An error must not reach the runner. */
+  safely(work: () => void): void;
+}
+
+/** Calls `changed` after each assignment to a field, which otherwise behaves as before. @internal */
+export function onSet<T extends object, Name extends keyof T>(
+  tests: TestListener,
+  owner: T,
+  name: Name,
+  changed: (value: T[Name]) => void,
+): void {
+  let value = owner[name];
+  const set = (next: T[Name]): void => {
+    value = next;
+    tests.safely(() => changed(next));
+  };
+  Object.defineProperty(owner, name, {
+    get: () => value,
+    set,
+    configurable: true,
+    enumerable: true,
+  });
+}

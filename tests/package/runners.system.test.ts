@@ -1,0 +1,76 @@
+/**
+ * Where each test runner's tests begin and end, for resets and for reports. `--full` adds every version and option that the docs
+ * claim. consumers.system.test.ts has the current runners.
+ */
+import { delimiter } from 'node:path';
+import t, { type Test } from 'tap';
+import { FULL_RUN_ONLY } from '../helpers/long-run.js';
+import { emptyProject, offline, pack, projectWith, run } from '../helpers/packed.js';
+import { checkBoundaries, checkReports, type Runner, runFailures } from '../helpers/runners.js';
+
+const tarball = pack(t);
+const { NEWEST_NODE, OTHER_NODES } = process.env;
+
+/** With the options that change the order of hooks, or where tests run. */
+const VITEST = [
+  ['--sequence.hooks=list'],
+  ['--sequence.hooks=parallel', '--pool=threads'],
+  ['--sequence.hooks=stack', '--no-isolate', '--no-file-parallelism'],
+];
+const VITEST_VM = [...VITEST, ['--pool=vmThreads'], ['--pool=vmForks']];
+const JEST = [['--maxWorkers=2'], ['--runInBand']];
+const MOCHA = [[], ['--parallel']];
+const MATRIX = [
+  ['vitest@1.6.1', VITEST],
+  ['vitest@2.1.9', VITEST],
+  ['vitest@3.2.7 vite@6', VITEST_VM],
+  ['vitest@4.1.12 vite@6', VITEST_VM],
+  ['vitest@5.1.2', VITEST_VM],
+  ['jest@29.7.0', JEST],
+  ['jest@30.5.2', JEST],
+  ['mocha@10.8.2', MOCHA],
+  ['mocha@11.8.0', MOCHA],
+  ['mocha@12.0.3', MOCHA],
+] as const;
+
+async function check(t: Test, runner: Runner, isThorough: boolean) {
+  await t.test('resets', (t) => checkBoundaries(t, runner));
+  await t.test('reports of the preset', (t) => checkReports(t, runner, 'preset'));
+  await t.test('reports of exec', async (t) => {
+    const result = await checkReports(t, runner, 'exec');
+    if (isThorough) t.strictSame(result, (await runFailures(t, runner, 'exec', '')).result);
+  });
+  for (const setup of isThorough ? (['useServer', 'isolate'] as const) : [])
+    await t.test(`reports with ${setup}`, (t) => checkReports(t, runner, setup));
+}
+
+t.test('node:test', (t) => check(t, { kind: 'node', installed: projectWith(t, tarball) }, false));
+
+for (const node of [process.execPath, ...(OTHER_NODES?.split(delimiter) ?? []), NEWEST_NODE]) {
+  t.test(`node:test of ${node}`, { skip: FULL_RUN_ONLY.skip || (!node && 'it is missing') }, (t) =>
+    check(t, { kind: 'node', installed: projectWith(t, tarball), node }, true),
+  );
+}
+
+for (const [packages, variants] of MATRIX) {
+  const node = packages.startsWith('vitest@5') ? NEWEST_NODE : process.execPath;
+  const skip = FULL_RUN_ONLY.skip || (!node && 'it needs a newer Node') || offline();
+  t.test(packages, { skip }, async (t) => {
+    const installed = emptyProject(t);
+    const kind = packages.split('@')[0] as Runner['kind'];
+    run(
+      installed,
+      'npm',
+      'install',
+      '--no-audit',
+      '--loglevel=error',
+      'ioredis@5',
+      tarball,
+      ...packages.split(' '),
+    );
+    for (const [i, flags] of variants.entries())
+      await t.test(flags.join(' ') || 'default', (t) =>
+        check(t, { flags, installed, kind, node }, i === 0),
+      );
+  });
+}
