@@ -274,6 +274,8 @@ function propagateRestore(call: Call, expireAtMs: bigint, ref: Ref): void {
   const needsOlderForm = !isNewerType && (version > RDB_VERSION || isForeignVersion(version));
   if (isNewerType) effects.usedNewerSyntax('verbatim');
   else if (needsOlderForm) effects.usedNewerSyntax('translated');
+  if (!keyspace.singleton(RdbReader).isPortable) effects.propagatesResults = true;
+  if (effects.propagatesResults) return;
   if (!effects.propagates || (expireAtMs === 0n && !needsOlderForm)) return;
   const olderForm = () =>
     isForeignVersion(version)

@@ -14,10 +14,12 @@ import { readDouble } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
 import { Encoding, Type } from '../store/entry.js';
+import { LargeSortedSet } from './large.js';
 import { PackedSortedSet } from './packed.js';
 import type { SortedSet } from './sorted-set.js';
 import {
   enlarge,
+  fitsListpack,
   insertMember,
   mayBePacked,
   newLargeSet,
@@ -154,7 +156,9 @@ function addMember(
     if ((given & xx) !== 0) return set;
     outcome.added++;
     outcome.score = score;
-    return insertMember(keyspace, ref, set, buffer, start, end, score);
+    const target = insertMember(keyspace, ref, set, buffer, start, end, score);
+    if (Object.is(score, -0)) propagateNegativeZero(call, target, i);
+    return target;
   }
   if ((given & nx) !== 0) return set;
   if ((given & incr) !== 0) score += current;
@@ -164,8 +168,16 @@ function addMember(
   outcome.score = score;
   if (score === current) return set;
   set.rescore(buffer, start, end, score);
+  if (Object.is(score, -0)) propagateNegativeZero(call, set, i);
   outcome.updated++;
   return set;
+}
+
+/** A listpack stores the -0 of argument `i` as 0, and the set may have another encoding on a replica. */
+function propagateNegativeZero({ effects, keyspace }: Call, set: SortedSet, i: number): void {
+  if (!effects.propagates) return;
+  if (!(set instanceof LargeSortedSet)) effects.propagateArgumentAs(i, '0');
+  else if (!effects.propagatesResults) effects.propagatesResults = fitsListpack(keyspace, set);
 }
 
 /** Reports the change, if any, with the keyspace event `event`. */

@@ -94,6 +94,14 @@ export class PackedSortedSet implements SortedSet {
     this.put(this.listpack.endPosition, bytes, start, end, score);
   }
 
+  /** As `append`, but -0 keeps its sign. Valkey never writes such a score to a listpack, but reads it. */
+  appendExactly(bytes: Uint8Array, start: number, end: number, score: number): void {
+    const { listpack, scoreText } = this;
+    this.append(bytes, start, end, score);
+    if (Object.is(score, -0))
+      listpack.replace(listpack.last(), scoreText, 0, writeDouble(score, scoreText, 0));
+  }
+
   rescore(bytes: Uint8Array, start: number, end: number, score: number): void {
     this.listpack.reserve(end - start + MAX_SCORE_BYTES);
     this.removeFound();

@@ -29,7 +29,7 @@ import {
 import { replySpan } from './reply.js';
 import type { SortedSet } from './sorted-set.js';
 import { storeSortedSet } from './store-result.js';
-import { copyToLarge, newLargeSet, readSortedSet } from './value.js';
+import { copyToLarge, negativeZeroMember, newLargeSet, readSortedSet } from './value.js';
 
 type RangeBy = 'rank' | 'score' | 'lex';
 
@@ -262,7 +262,11 @@ const zrangestore = command(
     if (request.offset < 0 || (request.by === 'lex' && hasMixedScores(set)))
       call.effects.propagatesResults = true;
     const rank = request.backwards ? set.size - from - count : from;
-    storeSortedSet(call, 1, copyToLarge(call.keyspace, set, rank, count), 'zrangestore');
+    const result = copyToLarge(call.keyspace, set, rank, count);
+    // Valkey may begin even a large result as a listpack, which stores -0 as 0.
+    if (call.effects.propagates && negativeZeroMember(result) !== null)
+      call.effects.propagatesResults = true;
+    storeSortedSet(call, 1, result, 'zrangestore');
   },
 );
 

@@ -5,6 +5,7 @@
  * A small set is a listpack, a large one a Dict and a tree. As in Valkey, a set that exceeds the limits
  * becomes large and stays so; only a command that stores a whole result chooses the encoding anew.
  */
+import { copied } from '../../protocol/bytes/byte-views.js';
 import type { Call } from '../command/call.js';
 import type { Database } from '../keyspace/database.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
@@ -103,6 +104,25 @@ export function mayBePacked(keyspace: Keyspace, members: number, longest: number
   return members <= zsetMaxListpackEntries && longest <= zsetMaxListpackValue;
 }
 
+/** Whether a large set is small enough to be a listpack, as it is on a server that has loaded it. */
+export function fitsListpack(keyspace: Keyspace, large: LargeSortedSet): boolean {
+  // The size is checked first, because `longest` reads every member.
+  return mayBePacked(keyspace, large.size, 0) && mayBePacked(keyspace, 0, large.longest());
+}
+
+/** A member whose score is -0, or null. Adding it to a listpack would make that score 0. */
+export function negativeZeroMember(set: SortedSet): Uint8Array | null {
+  const isLarge = set instanceof LargeSortedSet;
+  const from = isLarge ? set.countBelow(0, false) : 0;
+  const to = isLarge ? set.countBelow(0, true) : set.size;
+  let member: Uint8Array | null = null;
+  const isFirstMatch = (score: number) => member === null && Object.is(score, -0);
+  set.walkWanted(from, to - from, isFirstMatch, (bytes, start, end) => {
+    member = copied(bytes, start, end);
+  });
+  return member;
+}
+
 /** The size limit of a listpack whatever the settings say, in bytes. */
 const PACKED_BYTES_MAX = 1024 * 1024 * 1024;
 
@@ -166,10 +186,7 @@ export interface EncodedValue {
 
 /** Makes a large set a value, as a listpack if the limits allow. The caller must not use the set afterwards. */
 export function encodeSortedSet(keyspace: Keyspace, large: LargeSortedSet): EncodedValue {
-  // The size is checked first, because `longest` reads every member.
-  if (!mayBePacked(keyspace, large.size, 0) || !mayBePacked(keyspace, 0, large.longest())) {
-    return { encoding: Encoding.skiplist, value: large.head };
-  }
+  if (!fitsListpack(keyspace, large)) return { encoding: Encoding.skiplist, value: large.head };
   const packed = packedSetOf(keyspace).create(large.elementBytes);
   large.walk(0, large.size, false, (bytes, start, end, score) => {
     packed.append(bytes, start, end, score);

@@ -1,4 +1,5 @@
 /** XADD. */
+import { INT64_MAX } from '../../protocol/bytes/numbers.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import {
   INVALID_STREAM_ID,
@@ -169,6 +170,9 @@ function createWithEntry(call: Call, id: StreamId, from: number): Stream {
 function appendEntry(call: Call, stream: Stream, id: StreamId, from: number): void {
   const { settings } = call.keyspace;
   const { bytes, starts, ends } = call.request;
+  // Valkey's counter would wrap around.
+  if (call.effects.propagates && stream.entriesAdded === INT64_MAX)
+    call.effects.propagatesResults = true;
   stream.append(
     id,
     { bytes, starts, ends, from, to: call.argc },

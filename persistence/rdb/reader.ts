@@ -15,7 +15,7 @@ import {
 import { ByteViews, copied, NO_BYTES, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { writeInteger } from '../../protocol/bytes/numbers.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
-import { MIN_BOUNDARY_LISTPACK_BYTES, unpadded } from './back-lengths.js';
+import { hasBoundaryElement, MIN_BOUNDARY_LISTPACK_BYTES, unpadded } from './back-lengths.js';
 import { Corruption, unknownStringForm } from './corruption.js';
 import { LENGTH_32_BITS, LENGTH_64_BITS } from './strings.js';
 
@@ -70,6 +70,8 @@ export class RdbReader {
   isEmptyValue = false;
   /** Whether it is empty because all its elements have expired. */
   isExpiredValue = false;
+  /** Whether every version of Valkey would read the same value from these bytes. @internal */
+  isPortable = true;
   /** The expired fields that were left out of it. */
   expiredFields = new PackedRequests();
 
@@ -101,6 +103,7 @@ export class RdbReader {
     this.failed = false;
     this.isEmptyValue = false;
     this.isExpiredValue = false;
+    this.isPortable = true;
     if (this.expiredFields.length > 0) this.expiredFields = new PackedRequests();
     this.reason = null;
     this.wanted = 0;
@@ -221,14 +224,20 @@ export class RdbReader {
   /** As `string`, for a listpack. Its back lengths get the form that they have in memory. It is not validated. */
   listpack(): Uint8Array | null {
     const bytes = this.string();
-    return bytes && unpadded(bytes);
+    return bytes && this.inMemoryForm(bytes);
+  }
+
+  private inMemoryForm(listpack: Uint8Array): Uint8Array {
+    if (!hasBoundaryElement(listpack)) return listpack;
+    this.isPortable = false;
+    return unpadded(listpack);
   }
 
   /** As `listpack`, but leaves the result in `textBytes`. Returns false on failure. */
   listpackText(): boolean {
     if (!this.text()) return false;
     if (this.textEnd - this.textStart < MIN_BOUNDARY_LISTPACK_BYTES) return true;
-    this.textBytes = unpadded(this.textBytes.subarray(this.textStart, this.textEnd));
+    this.textBytes = this.inMemoryForm(this.textBytes.subarray(this.textStart, this.textEnd));
     this.textStart = 0;
     this.textEnd = this.textBytes.length;
     return true;

@@ -11,7 +11,9 @@ import {
   copyToLarge,
   type EncodedValue,
   encodeSortedSet,
+  fitsListpack,
   mayBePacked,
+  negativeZeroMember,
   newLargeSet,
   openSortedSet,
 } from '../../datatypes/sorted-set/value.js';
@@ -19,7 +21,6 @@ import { NONE, type Ref } from '../../datatypes/store/arena.js';
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, type EntryShape, Type } from '../../datatypes/store/entry.js';
-import { copied } from '../../protocol/bytes/byte-views.js';
 import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { formatScientific, formatShortest } from '../../protocol/bytes/doubles.js';
 import { Corruption } from '../rdb/corruption.js';
@@ -60,9 +61,26 @@ const TEXT_NAN = 253;
 const TEXT_INFINITE = 254;
 const TEXT_MINUS_INFINITE = 255;
 
+/** Whether Valkey would convert the set to a listpack when it loads it, and so turn a score of -0 into 0. */
+function losesSign(keyspace: Keyspace, set: SortedSet): boolean {
+  if (!(set instanceof LargeSortedSet) || !mayBePacked(keyspace, set.size, 0)) return false;
+  return negativeZeroMember(set) !== null && fitsListpack(keyspace, set);
+}
+
+function writeAsListpack({ arena }: Keyspace, set: SortedSet, out: RdbWriter): void {
+  const packed = new PackedSortedSet(arena).create();
+  try {
+    set.walk(0, set.size, false, packed.appendExactly.bind(packed));
+    out.string(packed.contents);
+  } finally {
+    packed.listpack.free();
+  }
+}
+
 const RDB_WRITER: ValueWriter = {
   typeOf(keyspace, ref) {
-    return keyspace.singleton(PackedValue).isPortable(keyspace, ref)
+    return keyspace.singleton(PackedValue).isPortable(keyspace, ref) ||
+      losesSign(keyspace, openSortedSet(keyspace, ref))
       ? RDB_ZSET_LISTPACK
       : RDB_ZSET_2;
   },
@@ -71,6 +89,7 @@ const RDB_WRITER: ValueWriter = {
       return out.string(keyspace.singleton(PackedValue).contentsOf(keyspace, ref));
     }
     const set = openSortedSet(keyspace, ref);
+    if (losesSign(keyspace, set)) return writeAsListpack(keyspace, set, out);
     const { size } = set;
     out.length(size);
     set.walk(0, size, true, (bytes, start, end, score) => {
@@ -81,6 +100,7 @@ const RDB_WRITER: ValueWriter = {
   freeze(keyspace, ref) {
     if (!isCollectionFrom(keyspace, ref, FROZEN_FROM_ELEMENTS)) return null;
     const set = keyspace.collection(ref, LargeSortedSet);
+    if (losesSign(keyspace, set)) return null;
     return frozenTable(set.freeze(), (element, out) => {
       set.show(element, (bytes, start, end, score) => {
         out.stringOf(bytes, start, end);
@@ -169,22 +189,10 @@ function memberReader(readScore: ScoreReader): ValueReader {
     const members = readMembers(set, count, reader, readScore);
     if (!(yield* filling(set, members))) return NONE;
     const large = { encoding: Encoding.skiplist, value: set.head };
-    const mayPack = mayBePacked(keyspace, count, 0) && negativeZeroMember(set) === null;
-    return entryOf(keyspace, mayPack ? encodeSortedSet(keyspace, set) : large, metadata);
+    const staysLarge = losesSign(keyspace, set);
+    if (staysLarge) reader.isPortable = false;
+    return entryOf(keyspace, staysLarge ? large : encodeSortedSet(keyspace, set), metadata);
   };
-}
-
-/** A member whose score is -0, or null. A listpack would store that score as 0, so such a set must stay large. */
-function negativeZeroMember(set: SortedSet): Uint8Array | null {
-  const isLarge = set instanceof LargeSortedSet;
-  const from = isLarge ? set.countBelow(0, false) : 0;
-  const to = isLarge ? set.countBelow(0, true) : set.size;
-  let member: Uint8Array | null = null;
-  const isFirstMatch = (score: number) => member === null && Object.is(score, -0);
-  set.walkWanted(from, to - from, isFirstMatch, (bytes, start, end) => {
-    member = copied(bytes, start, end);
-  });
-  return member;
 }
 
 /** Reads `count` members into an empty set. Returns false when a score is not a number or a member occurs twice. */

@@ -22,7 +22,7 @@ import { RecordPlace } from '../../datatypes/store/records/record-list.js';
 import { StreamCursor } from '../../datatypes/stream/cursor.js';
 import type { ConsumerGroup } from '../../datatypes/stream/group.js';
 import { Stream } from '../../datatypes/stream/value.js';
-import { padded } from '../rdb/back-lengths.js';
+import { hasBoundaryElement, padded } from '../rdb/back-lengths.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import type { Digest } from './digest.js';
 import type { ValueFormat, ValueRewriter, ValueWriter } from './format.js';
@@ -90,6 +90,14 @@ function* nodeParts({ node, nodes }: Stream, out: RdbWriter): Generator<void, vo
     out.string(out.padsBackLengths ? padded(contents) : contents);
     if (++written % NODES_AT_ONCE === 0 || contents.length >= PART_BYTES) yield;
   }
+}
+
+/** Whether all versions of Valkey read the same payload of the stream: see back-lengths.ts. @internal */
+export function isPortableStream({ node, nodes }: Stream): boolean {
+  const place = new RecordPlace();
+  for (let more = nodes.toFirst(place); more; more = nodes.next(place))
+    if (hasBoundaryElement(node.listpack.open(nodes.word(place, 0)).contents)) return false;
+  return true;
 }
 
 /** Writes the fields between nodes and groups. */
