@@ -13,8 +13,8 @@ const CONFIG: Config = {
   'repl-diskless-load': 'flush-before-load',
 };
 
-export function startPrimary(t: Test, config: Config = {}): Promise<StartedServer> {
-  return startServer(t, { config: { ...CONFIG, ...config } });
+export function startPrimary(t: Test, config: Config = {}, options = {}): Promise<StartedServer> {
+  return startServer(t, { ...options, config: { ...CONFIG, ...config } });
 }
 
 /** Starts a replica that is in sync. */

@@ -1,5 +1,6 @@
 /** Where memory is short, writers wait for a snapshot that lags. tests/server/program/container-memory.system.test.ts has a slow disk. */
 import { readdirSync } from 'node:fs';
+import net from 'node:net';
 import t, { type Test } from 'tap';
 import { closing } from '../../helpers/closing.js';
 import {
@@ -26,10 +27,10 @@ const NEW_VALUES = `for i = 0, ${KEYS - 1} do redis.call('SET', i, 'new') end`;
  *
  * @param fittingBytes - Infinite without a container.
  */
-async function startStalled(t: Test, { fittingBytes = 0, isChained = false } = {}) {
+async function startStalled(t: Test, { fittingBytes = 0, isChained = false, rest = false } = {}) {
   const dir = folder(t);
   const settings = { dir, rdbcompression: 'no' };
-  const top = await startPrimary(t, isChained ? {} : settings);
+  const top = await startPrimary(t, isChained ? {} : settings, { rest });
   for (let i = 0; i < KEYS; i++) await top.call('SET', i, OLD, 'EX', 30 + 3600 * (i % 2));
   const primary = isChained ? await startBeside(t, top, settings) : top;
   if (isChained) await follow(primary, top).then(() => advanceUntil(primary, /link_status:up/));
@@ -57,8 +58,8 @@ async function startStalled(t: Test, { fittingBytes = 0, isChained = false } = {
 }
 
 /** As `startStalled`, and a client overwrites all keys. */
-async function startLagging(t: Test, fittingBytes = 0) {
-  const stalled = await startStalled(t, { fittingBytes });
+async function startLagging(t: Test, options = {}) {
+  const stalled = await startStalled(t, options);
   const seen = { writes: 0, mostOverflow: 0 };
   const client = stalled.server.client();
   const writing = (async () => {
@@ -136,6 +137,26 @@ t.test('the requests of a waiting client run when its connection ends', async (t
   t.ok(seen.writes < KEYS / 2, 'the others still wait');
 });
 
+t.test('a waiting REST request runs when its client has closed', async (t) => {
+  const { call, seen, server } = await startLagging(t, { rest: true });
+  const { token, url } = server.rest;
+  for (const path of ['/', '/pipeline', '/multi-exec']) {
+    for (const close of ['end', 'destroy', 'resetAndDestroy']) {
+      const key = path + close;
+      const increment = ['INCR', key];
+      const body = JSON.stringify(path === '/' ? ['SET', key, 2] : [increment, increment]);
+      const headers = `Host: localhost\r\nAuthorization: Bearer ${token}\r\nContent-Length: ${body.length}`;
+      const socket = net.connect(Number(new URL(url).port), '127.0.0.1').on('error', () => {});
+      t.teardown(() => socket.destroy());
+      socket.resume().write(`POST ${path} HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
+      await untilReply(() => call('INFO'), /blocked_clients:2/);
+      socket[close]();
+      await untilReply(() => call('GET', key), /^2$/);
+    }
+  }
+  t.ok(seen.writes < KEYS / 2, 'the others still wait');
+});
+
 t.test('the five seconds are time, however seldom the server can check', async (t) => {
   const { clock, context, seen } = await startLagging(t);
   const { background } = context;
@@ -209,7 +230,7 @@ t.test('a snapshot fails if its queue fits neither in memory nor in a file', asy
 
 t.test('nobody waits while the container has room, or without one', async (t) => {
   for (const fittingBytes of [100 * MIB, Number.POSITIVE_INFINITY]) {
-    const { seen } = await startLagging(t, fittingBytes);
+    const { seen } = await startLagging(t, { fittingBytes });
     t.equal(seen.writes, KEYS);
     t.ok(seen.mostOverflow > 10 * MIB);
   }
