@@ -82,11 +82,11 @@ export class ServerLifecycle implements Lifecycle {
     primaryLink.changeLost();
   }
 
-  newerSyntaxUsed(isPropagated: boolean): void {
+  newerSyntaxUsed(isPropagated: boolean, isOwn = false): void {
     const { clients, context, replication } = this.server;
     // The stream of a replica is that of its primary, whatever is propagated here.
     const isInStream = context.isReplica ? clients.executing?.isPrimary : isPropagated;
-    if (isInStream) replication.olderReplicas.streamGetsNewerRequest();
+    if (isInStream) replication.olderReplicas.streamGetsNewerRequest(isOwn);
   }
 
   /** No reply before its write is in the AOF. */

@@ -64,9 +64,9 @@ export interface Effects {
    * Reports that Valkey 9.1 would reject the client's request, so that it is never sent to such a replica.
    *
    * @param how - `translated` if older commands are propagated in its place. That does not help the replicas of a
-   *   replica, which get the primary's bytes.
+   *   replica, which get the primary's bytes. `own` is like `verbatim`, if no version of Valkey gives the same result.
    */
-  usedNewerSyntax(how: 'translated' | 'verbatim'): void;
+  usedNewerSyntax(how: 'translated' | 'verbatim' | 'own'): void;
   /** Propagates the client's request with `text` in place of argument `i`. */
   propagateArgumentAs(i: number, text: string): void;
   /** Propagates `request` in addition to the client's request and before it, e.g. the deletion of an expired key. */

@@ -213,9 +213,9 @@ export class ServerEffects extends KeyChanges implements Effects {
     this.hasWorkAtEnd = true;
   }
 
-  usedNewerSyntax(how: 'translated' | 'verbatim'): void {
+  usedNewerSyntax(how: 'translated' | 'verbatim' | 'own'): void {
     const isSent = this.propagates && (this.destinations & Destination.replicas) !== 0;
-    this.lifecycle.newerSyntaxUsed(isSent && how === 'verbatim');
+    this.lifecycle.newerSyntaxUsed(isSent && how !== 'translated', how === 'own');
   }
 
   propagateArgumentAs(i: number, text: string): void {

@@ -19,8 +19,12 @@ export interface Lifecycle {
   afterExecutionUnit(): void;
   /** The dataset may have changed in a way that was not propagated. */
   propagationFailed(): void;
-  /** The running request needs Valkey 9.2. @param isPropagated - Whether it is propagated to replicas as such. */
-  newerSyntaxUsed(isPropagated: boolean): void;
+  /**
+   * The running request needs Valkey 9.2 or, with `isOwn`, valkey-ts.
+   *
+   * @param isPropagated - Whether it is propagated to replicas as such.
+   */
+  newerSyntaxUsed(isPropagated: boolean, isOwn?: boolean): void;
   /** A reply is about to be sent. Returns false when it must not be, because the server ends. */
   beforeReply(): boolean;
   /** Sends the output of an iteration of the event loop. */

@@ -6,7 +6,7 @@ import { blocksOf } from '../../modules/json/tree/blocks.js';
 import { TextMeter } from '../../modules/json/tree/meter.js';
 import { workspaceOf } from '../../modules/json/workspace.js';
 import { randomJson } from '../helpers/module-requests.js';
-import { propagatedBy, requestText, startWithModules } from '../helpers/modules.js';
+import { ExactClient, propagatedBy, requestText, startWithModules } from '../helpers/modules.js';
 import { folder } from '../helpers/replicas.js';
 import { seeded } from '../helpers/seeded.js';
 import { slowTest } from '../helpers/slow.js';
@@ -221,13 +221,27 @@ for (const [document, request, reply, effects] of [
   });
 }
 
-t.test('a name with a slash in a large document makes older replicas sync again', async (t) => {
-  const { call, server } = await startWithModules(t);
+t.test('a name with a slash in a large document makes every Valkey sync again', async (t) => {
+  const { call, clock, server } = await startWithModules(t);
+  const attach = async (options: string, id = '?', offset = -1) => {
+    const replica = new ExactClient(server);
+    replica.ask(...`REPLCONF capa eof capa psync2 ${options}`.split(' '));
+    const reply = replica.ask('PSYNC', id, `${offset}`);
+    await clock.advance(6000);
+    return reply + replica.take();
+  };
+  const kinds = ['version 9.1.2', 'version 9.2.0', 'version 9.2.0 capa any-back-lengths'];
+  for (const kind of kinds) await attach(kind);
   await call('JSON.SET', 'k', '$', JSON.stringify(members(5000)));
+  const [, id, offset] = /master_replid:(\w+).*master_repl_offset:(\d+)/s.exec(await call('INFO'));
   const propagated = propagatedBy(server);
-  const drops = t.capture(server.engine.replication.olderReplicas, 'streamGetsNewerRequest');
   await call('JSON.SET', 'k', '$["a/b"]', 1);
-  t.strictSame([propagated(), drops().length], [['JSON.SET k $["a/b"] 1'], 1]);
+  t.strictSame(propagated(), ['JSON.SET k $["a/b"] 1']);
+  t.match(await call('INFO'), 'connected_slaves:1\r');
+  const answers: string[] = [];
+  for (const kind of kinds)
+    answers.push(/[A-Z]+/.exec(await attach(kind, id, Number(offset) + 1))[0]);
+  t.strictSame(answers, ['FULLRESYNC', 'FULLRESYNC', 'CONTINUE']);
 });
 
 t.test('requests in an AOF keep the meaning that they had when they were written', async (t) => {

@@ -307,7 +307,7 @@ export class JsonSession implements ModuleState {
     // To send a large document for each new member would cost too much.
     const isWhole = editor.addsPointerName && !isLarge(root);
     if (isWhole) this.propagateEffects();
-    else if (editor.addsPointerName) call.effects.usedNewerSyntax('verbatim');
+    else if (editor.addsPointerName) call.effects.usedNewerSyntax('own');
     if (isWhole || editor.count > MAX_SINGLE_EFFECTS)
       this.noted(call)?.set(call.bytes(i), ROOT_IN_PLACE, root);
     else this.noted(call)?.change(call.bytes(i), '$', old, editor.planned);

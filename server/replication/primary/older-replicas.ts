@@ -3,7 +3,7 @@
  *
  * Most newer commands are propagated as older ones. When that is not possible, older replicas are disconnected before
  * the request enters the stream. From then on they get no part of the backlog that has it, and no full sync while the
- * data needs RDB 81.
+ * data needs RDB 81. A request that only valkey-ts executes correctly excludes every Valkey replica in the same way.
  */
 import { RDB_VERSION } from '../../../persistence/rdb/dump-payload.js';
 import { rdbVersionFor } from '../../../persistence/values/formats.js';
@@ -36,25 +36,42 @@ export class OlderReplicas {
     this.owner = owner;
   }
 
-  /** The running request needs Valkey 9.2, and is about to be appended to the stream, or marked as applied. */
-  streamGetsNewerRequest(): void {
+  /**
+   * The running request needs Valkey 9.2 or, with `isOwn`, valkey-ts. It is about to be appended to the stream, or marked
+   * as applied.
+   */
+  streamGetsNewerRequest(isOwn = false): void {
+    if (isOwn) this.exclude('valkeySyntaxFrom', isOtherServer, 'valkey-ts');
+    else this.exclude('olderSyntaxFrom', isOlderServer, 'Valkey 9.2 or later');
+  }
+
+  private exclude(
+    from: 'olderSyntaxFrom' | 'valkeySyntaxFrom',
+    isExcluded: (replconf: Replconf) => boolean,
+    needed: string,
+  ): void {
     const { owner } = this;
     const { buffer } = owner;
-    if (buffer === null || buffer.olderSyntaxFrom === Infinity) return;
+    if (buffer === null || buffer[from] === Infinity) return;
     // The offset is set after the unit, to the request's end. Its start would not do: a replica may have got the SELECT
     // before it elsewhere.
-    buffer.olderSyntaxFrom = Infinity;
+    buffer[from] = Infinity;
     this.context.effects.afterUnit(() => {
-      buffer.olderSyntaxFrom = buffer.written;
+      buffer[from] = buffer.written;
     });
     for (const replica of owner.replicas.all) {
-      if (!isOlderServer(replica.replconf)) continue;
-      owner.drop(replica, 'the replication stream has a command that needs Valkey 9.2 or later');
+      if (!isExcluded(replica.replconf)) continue;
+      owner.drop(replica, `the replication stream has a command that needs ${needed}`);
     }
+  }
+
+  private needsOwn(replconf: Replconf, offset: number): boolean {
+    return isOtherServer(replconf) && offset < (this.owner.buffer?.valkeySyntaxFrom ?? 0);
   }
 
   /** Whether a replica understands the stream from `offset` on. */
   canFollow(replconf: Replconf, offset: number): boolean {
+    if (this.needsOwn(replconf, offset)) return false;
     // Once this server has left a Redis, no replica is told that the writes in its backlog are Redis'.
     const { followsRedis, hasFollowedRedis } = this.context.emulation;
     const understandsAll = !isOlderServer(replconf) && followsRedis === hasFollowedRedis;
@@ -64,7 +81,8 @@ export class OlderReplicas {
   /** The log line for a PSYNC that the backlog covers, but the replica could not follow; otherwise null. */
   whyFullResync(replconf: Replconf, offset: number, name: string): string | null {
     if (this.canFollow(replconf, offset)) return null;
-    return `Partial resynchronization not accepted: replica ${name} lacks commands that need Valkey 9.2 or later`;
+    const needed = this.needsOwn(replconf, offset) ? 'valkey-ts' : 'Valkey 9.2 or later';
+    return `Partial resynchronization not accepted: replica ${name} lacks commands that need ${needed}`;
   }
 
   /** @throws {Refusal} REPLICA_TOO_OLD if the replica could not load the RDB of a full sync. */
@@ -94,4 +112,9 @@ export class OlderReplicas {
     if (replconf.parts !== 'all' || !isOlderServer(replconf)) return true;
     return rdbVersionFor(this.context.keyspace) === RDB_VERSION;
   }
+}
+
+/** Whether a replica is a server other than valkey-ts, which alone announces `capa any-back-lengths`. */
+function isOtherServer({ capaAnyBackLengths, capaPsync2 }: Replconf): boolean {
+  return capaPsync2 && !capaAnyBackLengths;
 }
