@@ -30,7 +30,7 @@ import { parseStoredDefinition } from './redis/create.js';
 import { leftOut } from './redis/left-out.js';
 import type { SearchState } from './state.js';
 import { finish } from './store/work-budget.js';
-import { ArgumentReader, failure, unexpected } from './syntax/arguments.js';
+import { ArgumentReader, failure, isAscii, unexpected } from './syntax/arguments.js';
 import { writeInfo } from './syntax/replies.js';
 
 const MAX_QUOTED_ARGUMENT = 128;
@@ -84,6 +84,7 @@ const create = searchCommand(
     if (!call.mustObey) {
       checkEdition(registry.edition, schema, schema.fields);
       checkPaths(call.keyspace, schema, schema.fields);
+      if (!isAscii(schema.punctuation)) throw failure('PUNCTUATION must be ASCII characters');
     }
     const max = limits['max-indexes'];
     if (registry.all.length >= max) {

@@ -6,7 +6,7 @@ import { indexAt, READS, type SearchCommand, searchCommand, wordsFrom } from './
 import type { Gather } from './cluster/split-query.js';
 import { aggregateArgs, CURSOR_ARGS, hybridArgs, profileArgs, searchArgs } from './command-args.js';
 import { type Page, pageReply } from './cursors.js';
-import { dialectFor, type IndexUse } from './dialects/dialect.js';
+import { type Dialect, dialectFor, type IndexUse } from './dialects/dialect.js';
 import { checkAccess } from './index/rights.js';
 import type { ReplyTarget } from './query/list-reply.js';
 import type { QueryScope } from './query/matches.js';
@@ -51,7 +51,7 @@ function answerQuery(
   host: SearchHost,
   state: SearchState,
   parse: (asker: Asker, scope: QueryScope) => QueryJob,
-  answerOf = (outcome: Outcome) => outcome.answer,
+  answerOf = (outcome: Outcome, _dialect: Dialect) => outcome.answer,
 ): void {
   const { requests } = state;
   requests.started++;
@@ -72,7 +72,7 @@ function answerQuery(
   const where = peer !== undefined && query.isLocalOnly ? peer.localScope(scope) : scope;
   host.replyInSteps(
     call,
-    counted(requests, run(where, gather), answerOf),
+    counted(requests, run(where, gather), (outcome) => answerOf(outcome, dialect)),
     timeLimitOf(query, gather),
   );
 }
@@ -155,7 +155,6 @@ const profile = searchCommand(
     const { clock } = call;
     const startMs = clock.elapsedMs();
     let parsedMs = startMs;
-    const dialect = dialectFor(state.dialect, host.libraryOf(call), call.reply.resp);
     const parse = (asker: Asker, scope: QueryScope) => {
       const words = new ArgumentReader(wordsFrom(call, 2));
       const makeJob = words.choice(['SEARCH', 'AGGREGATE']) === 'SEARCH' ? searchJob : aggregateJob;
@@ -165,7 +164,7 @@ const profile = searchCommand(
       parsedMs = clock.elapsedMs();
       return job;
     };
-    answerQuery(call, host, state, parse, ({ answer, matchCount, resultCount }) => {
+    answerQuery(call, host, state, parse, ({ answer, matchCount, resultCount }, dialect) => {
       return dialect.profileReply(answer, {
         'parse.time': parsedMs - startMs,
         'query.time': clock.elapsedMs() - parsedMs,

@@ -84,6 +84,22 @@ t.test('each element of a JSON array counts by itself', async (t) => {
   t.strictSame([await keys('@n:[300 400]'), await keys('@n:[2 2]')], ['one', 'many']);
 });
 
+t.test('a path with several matches is returned as an array, and sorts by the first', async (t) => {
+  const { call, run } = await start(t, 'FT.CREATE i ON JSON SCHEMA $.t[*] AS t TAG');
+  const tags = { a: ['a'], b: ['b","x', 'z'], c: ['c'] };
+  for (const [key, list] of Object.entries(tags))
+    await call('JSON.SET', key, '$', JSON.stringify({ t: list, n: [1, 2] }));
+  t.strictSame(await run('FT.SEARCH i * SORTBY t NOCONTENT'), [3, 'a', 'b', 'c']);
+  const fields = ['t', JSON.stringify(tags.b), '$.n[*]', '[1,2]'];
+  t.strictSame(await run('FT.SEARCH i @t:{z} RETURN 2 t $.n[*]'), [1, 'b', fields]);
+  t.strictSame(await run('FT.AGGREGATE i @t:{z} LOAD 1 @t'), [1, fields.slice(0, 2)]);
+});
+
+t.test('PUNCTUATION outside ASCII is rejected, because it would separate nothing', async (t) => {
+  const { call } = await start(t);
+  await t.rejects(call('FT.CREATE', 'i', 'PUNCTUATION', ',–', 'SCHEMA', 'a', 'TEXT'), /ASCII/);
+});
+
 t.test('NOSTEM before SCHEMA holds for all text fields', async (t) => {
   const { keys } = await start(
     t,

@@ -212,11 +212,7 @@ export class JsonDocumentReader implements DocumentReader {
 
   value(identifier: string): string | undefined {
     const matches = this.select(identifier);
-    if (matches.length <= 1) return matches[0] && this.text(matches[0]);
-    // As in valkey-search, and clients test for it: the inside of the array of matches, less the outermost quotes.
-    const areStrings = matches.every(isString);
-    const texts = matches.map((node) => (areStrings ? this.text(node) : this.json(node)));
-    return this.joined(texts, areStrings ? '","' : ',');
+    return matches.length > 1 ? this.arrayOf(matches) : matches[0] && this.text(matches[0]);
   }
 
   firstValue(identifier: string): string | undefined {
@@ -225,15 +221,14 @@ export class JsonDocumentReader implements DocumentReader {
   }
 
   allValues(identifier: string): string | undefined {
-    const texts = this.select(identifier).map((node) => this.json(node));
-    return texts.length === 0 ? undefined : `[${this.joined(texts, ',')}]`;
+    const matches = this.select(identifier);
+    return matches.length === 0 ? undefined : this.arrayOf(matches);
   }
 
-  private joined(texts: readonly string[], separator: string): string {
-    this.keyspace.heap.reserve(
-      texts.reduce((sum, { length }) => sum + length + separator.length, 0),
-    );
-    return texts.join(separator);
+  private arrayOf(nodes: readonly Node[]): string {
+    const texts = nodes.map((node) => this.json(node));
+    this.keyspace.heap.reserve(texts.reduce((sum, { length }) => sum + length + 1, 0));
+    return `[${texts.join()}]`;
   }
 
   values(identifier: string): string[] {

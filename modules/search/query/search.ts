@@ -276,9 +276,13 @@ function sortValueReader(
   if (field.type === 'NUMERIC') return numberReader(index, field.alias);
   const isFolded = field.flags?.includes('SORTABLE') && !field.flags.includes('UNF');
   const textOf = textReader(index, field, 'value', budget);
+  const firstOf = textReader(index, field, 'firstValue', budget);
+  const isJson = index.schema.keyType === 'JSON';
   return (document) => {
     budget.spend(Cost.lookup);
-    const value = textOf(document);
+    const text = textOf(document);
+    // Several matches of a path sort by the first.
+    const value = isJson && text?.startsWith('[') ? firstOf(document) : text;
     return isFolded && value !== undefined ? foldCase(value) : value;
   };
 }
