@@ -11,6 +11,7 @@ import { useIoThreads } from '../../server/program/io-threads.js';
 import { Server } from '../../server/server.js';
 import { Authority, identityOf } from './certificates.js';
 import { freePort } from './ports.js';
+import { temporaryFolder } from './program.js';
 import { until } from './until.js';
 import { connect, WireConnection } from './wire.js';
 
@@ -49,6 +50,8 @@ export async function startTlsServer(
   const logged: string[] = [];
   const { server, port, tlsPort } = await listening(logged, {
     bind: '127.0.0.1',
+    // A replica stores its full sync there.
+    dir: temporaryFolder(t),
     save: '',
     'tls-ca-cert-file': authority.cert,
     'tls-cert-file': own.cert,
