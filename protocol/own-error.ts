@@ -4,12 +4,13 @@ import { isError } from './thrown.js';
 
 /** Returns `thrown` with a readable message; for an error of another realm, a copy that is an `Error` of this one. */
 export function ownError(thrown: unknown): unknown {
-  if (isError(thrown) && readable(thrown.message) !== thrown.message) {
+  if (!isError(thrown)) return thrown;
+  const message = readable(thrown.message);
+  if (message !== thrown.message) {
     Reflect.set(thrown, 'stack', readable(thrown.stack ?? ''));
-    Reflect.set(thrown, 'message', readable(thrown.message));
+    Reflect.set(thrown, 'message', message);
   }
-  if (!isError(thrown) || Object.prototype.isPrototypeOf.call(Error.prototype, thrown))
-    return thrown;
+  if (Object.prototype.isPrototypeOf.call(Error.prototype, thrown)) return thrown;
   const Own = [RangeError, TypeError].find((one) => isKindOf(thrown, one.name)) ?? Error;
   const copy = new Own(thrown.message, 'cause' in thrown ? { cause: thrown.cause } : {});
   return Object.assign(copy, thrown, { stack: thrown.stack });

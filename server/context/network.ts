@@ -11,6 +11,7 @@ import type { Handshake } from '../tls/acceptor.js';
 import type { Tls } from '../tls/tls.js';
 import { type Endpoint, isOwnAddress, listenPaused } from './listen.js';
 import { isName, lookupError, Resolver } from './resolver.js';
+import { handleOf } from './sockets.js';
 import type { DnsAnswer } from './system-lookup.js';
 
 /** Keeps a socket in the state `connecting`, in which it buffers writes, until `connect` is called again. */
@@ -129,7 +130,7 @@ function reusable(ip: string): { localAddress?: string } {
 /** As `reusable`, for a name. With `localAddress`, Node would try only one of its IP addresses. */
 function bindEachAttempt(socket: net.Socket): void {
   socket.on('connectionAttempt', (ip: string) => {
-    const handle = Reflect.get(socket, '_handle');
+    const handle = handleOf(socket);
     if (net.isIPv6(ip)) handle?.bind6?.('::', 0, 0);
     else handle?.bind?.('0.0.0.0', 0);
   });

@@ -17,6 +17,8 @@ interface SocketHandle {
   readonly _parent?: SocketHandle;
   /** Makes the handle read into a given buffer. */
   useUserBuffer?(buffer: Buffer): void;
+  bind?(ip: string, port: number): number;
+  bind6?(ip: string, port: number, flags: number): number;
 }
 
 interface WithHandle {
