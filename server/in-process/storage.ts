@@ -8,7 +8,7 @@ import { LoadFailure } from '../persistence/loading.js';
 import { persists } from '../persistence/rdb-save.js';
 import type { Server } from '../server.js';
 import { checkDataFiles } from '../startup/data-files.js';
-import { checkStoredLayout } from '../startup/nodes.js';
+import { checkStoredLayout } from '../startup/stored-data.js';
 import type { ValkeyErrorCode } from './method-options.js';
 import type { Warnings } from './warnings.js';
 

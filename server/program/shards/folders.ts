@@ -5,55 +5,21 @@ import { type NewNode, newCluster, primaryIndex } from '../../../cluster/new-clu
 import { NodeFlag } from '../../../cluster/packet.js';
 import type { SavedNode, SavedState } from '../../../cluster/saved-state.js';
 import { SystemRandom } from '../../../datatypes/random.js';
-import { makeFolders, readHead, unlessMissing } from '../../../persistence/disk.js';
+import { makeFolders } from '../../../persistence/disk.js';
 import { FileLock } from '../../../persistence/file-lock.js';
-import { HEAD_BYTES, Opcode } from '../../../persistence/rdb/opcodes.js';
-import { RdbReader } from '../../../persistence/rdb/reader.js';
 import { replaceFile } from '../../../persistence/replace-file.js';
 import { systemErrorText } from '../../../persistence/strerror.js';
 import { SystemDisk } from '../../../persistence/system-disk.js';
 import { readTextFile } from '../../../persistence/text-file.js';
 import type { Config } from '../../config/config.js';
-import { checkStoredLayout, directoryOfNode } from '../../startup/nodes.js';
-import type { ReportedOffset } from '../shard-node.js';
+import { directoryOfNode } from '../../startup/nodes.js';
+import { checkStoredLayout, type StoredData, storedData } from '../../startup/stored-data.js';
 import { exists, readDisk, type ShardOptions, ShardsRefused } from './options.js';
 import type { PlannedNode } from './plan.js';
 
-/** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
-const RDB_HEAD_BYTES = 4096;
-
-/** What the start of an RDB file says. */
-export interface DumpHead {
-  readonly isEmpty: boolean;
-  readonly savedAtSeconds: number;
-  readonly position: ReportedOffset | null;
-}
-
-/** Null when the folder has no RDB file. @throws {ShardsRefused} When it cannot be read. */
-export function dumpIn(folder: string, config: Config): DumpHead | null {
-  const path = join(folder, config.path('dbfilename'));
-  const bytes = readDisk((disk) => unlessMissing(() => readHead(disk, path, RDB_HEAD_BYTES)));
-  if (bytes === null) return null;
-  const reader = new RdbReader();
-  reader.point(bytes, HEAD_BYTES, bytes.length);
-  const text = () => Buffer.from(reader.string() ?? []).toString('latin1');
-  const fields = new Map<string, string>();
-  let opcode = reader.byte();
-  for (; opcode === Opcode.aux && !reader.failed; opcode = reader.byte())
-    fields.set(text(), text());
-  const id = fields.get('repl-id');
-  return {
-    isEmpty: opcode === Opcode.end,
-    savedAtSeconds: Number(fields.get('ctime') ?? 0),
-    position: id === undefined ? null : { id, offset: Number(fields.get('repl-offset')) },
-  };
-}
-
-export function hasAof(folder: string, config: Config): boolean {
-  const name = config.path('appendfilename');
-  const manifest = join(folder, config.path('appenddirname'), `${name}.manifest`);
-  return exists(manifest) || exists(join(folder, name));
-}
+/** @throws {ShardsRefused} When the files cannot be read. */
+export const storedIn = (folder: string, config: Config): StoredData =>
+  readDisk((disk) => storedData(disk, folder, config));
 
 /** @throws {ShardsRefused} When the file is missing or damaged. */
 export function savedStateOf({ nodesFile }: PlannedNode, config: Config): SavedState {
@@ -69,12 +35,6 @@ export function selfIn({ nodes }: SavedState): SavedNode {
   return nodes.find(({ flags }) => flags & NodeFlag.myself) as SavedNode;
 }
 
-/** The name of a file with data in this folder; undefined if there is none. */
-function dataIn(folder: string, config: Config): string | undefined {
-  if (dumpIn(folder, config)?.isEmpty === false) return join(folder, config.path('dbfilename'));
-  return hasAof(folder, config) ? join(folder, config.path('appenddirname')) : undefined;
-}
-
 /** Whether a first startup has ended before it had written the files of all nodes, so that none has run. */
 function isUnfinished(
   nodes: readonly PlannedNode[],
@@ -87,7 +47,7 @@ function isUnfinished(
   // Each attempt chooses new IDs.
   const ids = new Set(states.map((state) => selfIn(state).id));
   const lacksNodes = states.some((state) => state.nodes.some(({ id }) => !ids.has(id)));
-  return lacksNodes && nodes.every(({ folder }) => dataIn(folder, config) === undefined);
+  return lacksNodes && nodes.every(({ folder }) => storedIn(folder, config).path === undefined);
 }
 
 /**
@@ -115,7 +75,7 @@ export function haveRun(
         'Start with the earlier --shards and --replicas. To add nodes, use --join and another dir.',
     );
   }
-  const lost = missing.find(({ folder }) => !isNew || dataIn(folder, config) !== undefined);
+  const lost = missing.find(({ folder }) => !isNew || storedIn(folder, config).path !== undefined);
   if (lost !== undefined) {
     throw new ShardsRefused(
       `${lost.nodesFile} is missing, so the slots of that node are unknown. Restore the file, check ` +
@@ -128,7 +88,7 @@ export function haveRun(
         `Set dir to ${dirname(dir)}, and port and maxmemory to those of the whole cluster.`,
     );
   }
-  const single = dataIn(dir, config);
+  const single = storedIn(dir, config).path;
   if (single !== undefined && isNew && target === null) {
     throw new ShardsRefused(
       `${single} holds the data of a single server, and the cluster would start empty. Use another dir, ` +

@@ -8,8 +8,9 @@
  */
 import { type Clock, sleep } from '../../../datatypes/clock.js';
 import type { Config } from '../../config/config.js';
+import type { DumpHead } from '../../startup/stored-data.js';
 import type { ReplicaStatus, ReportedOffset } from '../shard-node.js';
-import { type DumpHead, dumpIn, hasAof, savedStateOf, selfIn } from './folders.js';
+import { savedStateOf, selfIn, storedIn } from './folders.js';
 import { NodeProcess } from './node-process.js';
 import { RemoteReplica } from './remote-replica.js';
 
@@ -47,7 +48,7 @@ export class Takeover {
   constructor(parts: TakeoverParts, primary: NodeProcess) {
     this.parts = parts;
     this.primary = primary;
-    this.dump = dumpIn(primary.plan.folder, parts.config);
+    this.dump = storedIn(primary.plan.folder, parts.config).dump;
   }
 
   /**
@@ -58,7 +59,7 @@ export class Takeover {
   async run(hasJustEnded: boolean): Promise<void> {
     const { clock, config } = this.parts;
     // A write is in the AOF before any replica gets it.
-    if (config.values.appendonly && hasAof(this.primary.plan.folder, config)) return;
+    if (config.values.appendonly && storedIn(this.primary.plan.folder, config).hasAof) return;
     const replicas = this.replicas();
     let best: Replica | undefined;
     await this.until('its replicas to answer', async () => {
@@ -121,8 +122,8 @@ export class Takeover {
 
   private hasNewerFile({ plan }: NodeProcess): boolean {
     const { config } = this.parts;
-    if (config.values.appendonly && hasAof(plan.folder, config)) return true;
-    const own = dumpIn(plan.folder, config);
+    if (config.values.appendonly && storedIn(plan.folder, config).hasAof) return true;
+    const own = storedIn(plan.folder, config).dump;
     // Without save points the file is left from a full sync, and would bring back keys of any age.
     if (config.values.save.length === 0 || (own?.isEmpty && this.dump === null)) return false;
     const isLater = (own?.savedAtSeconds ?? 0) > (this.dump?.savedAtSeconds ?? 0);

@@ -257,6 +257,14 @@ t.test('a server does not start empty beside the data of another layout', async 
   }
 });
 
+t.test('an RDB file without keys does not keep a cluster from starting', async (t) => {
+  const dir = temporaryFolder(t);
+  const { call, server } = await startServer(t, { config: { dir, save: '' } });
+  await call('SAVE');
+  await server.close();
+  await t.resolves(startCluster(t, { config: { dir, save: '' } }));
+});
+
 t.test('a server with data of its own only names the other', async (t) => {
   const dir = temporaryFolder(t);
   await (await startServer(t, { config: { dir }, data: { a: 1 } })).call('SAVE');

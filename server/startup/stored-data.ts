@@ -1,0 +1,111 @@
+/** Looks at the data in a directory without loading it. */
+import { join } from 'node:path';
+import { type Disk, readHead, unlessMissing } from '../../persistence/disk.js';
+import { HEAD_BYTES, Opcode } from '../../persistence/rdb/opcodes.js';
+import { RdbReader } from '../../persistence/rdb/reader.js';
+import { fileErrorText } from '../../persistence/strerror.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
+import type { Config } from '../config/config.js';
+import { StartRefused } from '../context/failures.js';
+import type { StoredLayout } from './nodes.js';
+
+/** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
+const RDB_HEAD_BYTES = 4096;
+
+/** What the start of an RDB file says. @internal */
+export interface DumpHead {
+  readonly isEmpty: boolean;
+  readonly savedAtSeconds: number;
+  readonly position: { readonly id: string; readonly offset: number } | null;
+}
+
+/** @internal */
+export interface StoredData {
+  /** Null without an RDB file. */
+  readonly dump: DumpHead | null;
+  readonly hasAof: boolean;
+  /** Where the data is; undefined if there is none. An RDB file without keys does not count. */
+  readonly path: string | undefined;
+}
+
+/** @throws {Error} The disk's error. @internal */
+export function storedData(disk: Disk, folder: string, config: Config): StoredData {
+  const dumpPath = join(folder, config.path('dbfilename'));
+  const dump = headOf(disk, dumpPath);
+  const exists = (path: string): boolean => disk.stat(path) !== null;
+  const name = config.path('appendfilename');
+  const [aofDir, aofFile] = [join(folder, config.path('appenddirname')), join(folder, name)];
+  const hasAof = [join(aofDir, `${name}.manifest`), aofFile].some(exists);
+  const path = dump?.isEmpty === false ? dumpPath : [aofDir, aofFile].find(exists);
+  return { dump, hasAof, path };
+}
+
+function headOf(disk: Disk, path: string): DumpHead | null {
+  const bytes = unlessMissing(() => readHead(disk, path, RDB_HEAD_BYTES));
+  if (bytes === null) return null;
+  const reader = new RdbReader();
+  reader.point(bytes, HEAD_BYTES, bytes.length);
+  const text = () => Buffer.from(reader.string() ?? []).toString('latin1');
+  const fields = new Map<string, string>();
+  let opcode = reader.byte();
+  for (; opcode === Opcode.aux && !reader.failed; opcode = reader.byte())
+    fields.set(text(), text());
+  const id = fields.get('repl-id');
+  return {
+    isEmpty: opcode === Opcode.end,
+    savedAtSeconds: Number(fields.get('ctime') ?? 0),
+    position: id === undefined ? null : { id, offset: Number(fields.get('repl-offset')) },
+  };
+}
+
+const WRITERS = {
+  single: 'a single server',
+  shard: "the standalone server's --shards",
+  node: 'exec --shards or createCluster',
+};
+
+/**
+ * Looks for data that was stored in another layout.
+ *
+ * @param own - Null for a single server.
+ * @param warn - Is told of such data if the directory also has some in the server's own layout.
+ * @throws {StartRefused} When the server would start empty beside it.
+ * @internal
+ */
+export function checkStoredLayout(
+  config: Config,
+  dir: string,
+  own: StoredLayout | null,
+  warn: (text: string) => void,
+): void {
+  const disk = new SystemDisk();
+  const attempt = <T>(look: () => T): T | undefined => {
+    try {
+      return look();
+    } catch (error) {
+      warn(`Cannot look for data that is not loaded: ${fileErrorText(error)}`);
+      return undefined;
+    }
+  };
+  const dataIn = (folder: string): string | undefined =>
+    attempt(() => storedData(disk, folder, config).path);
+  const find = (layout: keyof typeof WRITERS): string | undefined => {
+    if (layout === 'single') return dataIn(dir);
+    const folderOf = (index: number): string => join(dir, `${layout}-${index}`);
+    for (let i = 0; attempt(() => disk.stat(folderOf(i))); i++)
+      if (dataIn(folderOf(i))) return folderOf(i);
+    return undefined;
+  };
+  for (const layout of ['shard', 'node', 'single'] as const) {
+    // `--shards` can join a single server, and checks that itself.
+    if (layout === (own ?? 'single') || (layout === 'single' && own === 'shard')) continue;
+    const path = find(layout);
+    if (path === undefined) continue;
+    const text = `${path} is from ${WRITERS[layout]}, and is not loaded.`;
+    if (find(own ?? 'single') !== undefined) warn(text);
+    else
+      throw new StartRefused(
+        `${text} To use that data, start as before. To start empty, choose another dir.`,
+      );
+  }
+}
