@@ -167,6 +167,30 @@ export async function runFailures(t: Test, runner: Runner, setup: Setup, reports
   return { cwd, output, result: { code, counts: output.match(counts) } };
 }
 
+/** Concurrent tests may see each other's commands, but each has its own verdict, and its data from before any cleanup. */
+export async function checkConcurrent(t: Test, runner: Runner): Promise<void> {
+  const { cwd, file, run, words } = prepare(t, runner);
+  const name = file(
+    'concurrent',
+    `const redis = new (require('ioredis'))();
+    api.afterAll(() => redis.flushall().then(() => redis.quit()));
+    api.describe('first', () => {
+      api.afterEach(() => redis.del('second'));
+      api.test('alone', () => redis.ping().then(() => redis.ping()).then(() => {}));
+    });
+    for (const name of ['first', 'second']) {
+      api.test.concurrent(name, async () => {
+        await redis.set(name, 'x');
+        if (name === 'second') throw new Error('boom');
+      });
+    }`,
+  );
+  await run(exec('--', ...words, name), { VALKEY_TS_REPORT: 'reports' });
+  t.strictSame(readdirSync(join(cwd, 'reports')), ['second.html']);
+  const { keys } = recordingIn(join(cwd, 'reports/second.html'));
+  t.ok(keys.some((key) => key.name === 'second'));
+}
+
 /** Each failure of failures.cjs must have one report, with only its own commands, and the data before the cleanup. */
 export async function checkReports(t: Test, runner: Runner, setup: Setup) {
   const { cwd, output, result } = await runFailures(t, runner, setup);

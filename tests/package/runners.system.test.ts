@@ -6,7 +6,13 @@ import { delimiter } from 'node:path';
 import t, { type Test } from 'tap';
 import { FULL_RUN_ONLY } from '../helpers/long-run.js';
 import { emptyProject, offline, pack, projectWith, run } from '../helpers/packed.js';
-import { checkBoundaries, checkReports, type Runner, runFailures } from '../helpers/runners.js';
+import {
+  checkBoundaries,
+  checkConcurrent,
+  checkReports,
+  type Runner,
+  runFailures,
+} from '../helpers/runners.js';
 
 const tarball = pack(t);
 const { NEWEST_NODE, OTHER_NODES } = process.env;
@@ -18,7 +24,7 @@ const VITEST = [
   ['--sequence.hooks=stack', '--no-isolate', '--no-file-parallelism'],
 ];
 const VITEST_VM = [...VITEST, ['--pool=vmThreads'], ['--pool=vmForks']];
-const JEST = [['--maxWorkers=2'], ['--runInBand']];
+const JEST = [['--maxWorkers=2'], ['--runInBand'], ['--env=jsdom']];
 const MOCHA = [[], ['--parallel']];
 const MATRIX = [
   ['vitest@1.6.1', VITEST],
@@ -26,8 +32,8 @@ const MATRIX = [
   ['vitest@3.2.7 vite@6', VITEST_VM],
   ['vitest@4.1.12 vite@6', VITEST_VM],
   ['vitest@5.1.2', VITEST_VM],
-  ['jest@29.7.0', JEST],
-  ['jest@30.5.2', JEST],
+  ['jest@29.7.0 jest-environment-jsdom@29.7.0', JEST],
+  ['jest@30.5.2 jest-environment-jsdom@30.5.2', JEST],
   ['mocha@10.8.2', MOCHA],
   ['mocha@11.8.0', MOCHA],
   ['mocha@12.0.3', MOCHA],
@@ -40,6 +46,8 @@ async function check(t: Test, runner: Runner, isThorough: boolean) {
     const result = await checkReports(t, runner, 'exec');
     if (isThorough) t.strictSame(result, (await runFailures(t, runner, 'exec', '')).result);
   });
+  if (isThorough && (runner.kind === 'jest' || runner.kind === 'vitest'))
+    await t.test('concurrent tests', (t) => checkConcurrent(t, runner));
   for (const setup of isThorough ? (['useServer', 'isolate'] as const) : [])
     await t.test(`reports with ${setup}`, (t) => checkReports(t, runner, setup));
 }

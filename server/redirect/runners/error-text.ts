@@ -27,8 +27,10 @@ export function errorText(error: unknown, place = '', depth = 0): string {
     return [String(error), ...placesIn(place)].join('\n');
   const thrown: Thrown = error;
   const { cause, errors, message, name = 'Error', stack } = thrown;
-  const head = typeof message === 'string' ? message : inspect(error);
-  const own = placesIn(typeof stack === 'string' ? stack : '');
+  const whole = typeof message === 'string' ? message : inspect(error);
+  // jest rewrites the errors of `node:assert` as one text.
+  const head = stack === undefined ? (whole.split(/^ +at .*:\d+\)?$/m)[0] as string) : whole;
+  const own = placesIn(String(stack ?? whole));
   const causes = [
     ...(cause === undefined ? [] : [cause]),
     ...(Array.isArray(errors) ? errors : []),
@@ -55,7 +57,8 @@ function diffOf({ actual, diff, expected, operator, showDiff }: Thrown, message:
 
 /** Paths are relative: an absolute one shares its start with variables such as `PWD`, and would be hidden. */
 function placesIn(stack: string): string[] {
-  if (!/^\s+at /m.test(stack)) return /^(file:|\/|\w:\\)/.test(stack) ? [line(pathOf(stack))] : [];
+  if (!/^\s+at /m.test(stack))
+    return /^(file:|\/|\w:\\).*$/.test(stack) ? [line(pathOf(stack))] : [];
   const frames = stack.split('\n').flatMap((text) => {
     const [, name, file = '', position] = FRAME.exec(text) ?? [];
     const isOfProject =

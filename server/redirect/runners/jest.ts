@@ -3,7 +3,6 @@
  * block's in the order of declaration, and tells a hook nothing about its test. So this uses the private state of jest-circus.
  */
 import { queueMicrotask } from '../../../datatypes/event-loop.js';
-import { elapsedNow } from '../../../datatypes/true-timers.js';
 import {
   type Hooks,
   onSet,
@@ -86,8 +85,9 @@ class CircusRun {
   /** The attempts that no retry can follow, with the number of errors that `tests` knows of. */
   private readonly running = new Map<Entry, number>();
   private readonly done = new Set<Entry>();
+  /** The tests that have begun with the run, with the number of their errors. */
+  private readonly early = new Map<Entry, number>();
   private knownUnhandled = 0;
-  private startMs = 0;
   /** When the `beforeAll` hooks began that have failed the last test. */
   private setupMs: number | undefined;
   private lastHook: Hook | undefined;
@@ -100,8 +100,29 @@ class CircusRun {
   }
 
   start(): void {
-    this.startMs = elapsedNow();
-    for (const block of entriesIn(this.state.rootDescribeBlock)) this.followHooks(block);
+    for (const entry of entriesIn(this.state.rootDescribeBlock)) {
+      this.followHooks(entry);
+      if (entry.concurrent && !(Symbol.for('EVENT_HANDLERS') in this.realm))
+        this.followEarly(entry);
+    }
+  }
+
+  /** Before version 30, all concurrent tests begin with the run, and jest looks at their results in their turn. */
+  private followEarly(test: Entry): void {
+    const { early, tests } = this;
+    const { fn } = test;
+    if (fn === undefined || fn.length > 0) return;
+    const failed = (): void => {
+      early.set(test, 1);
+      tests.safely(() => tests.fail(test));
+    };
+    test.fn = () => {
+      early.set(test, 0);
+      tests.safely(() => tests.begin(test));
+      const result = fn();
+      Promise.resolve(result).catch(failed);
+      return result;
+    };
   }
 
   begin(test: Entry): void {
@@ -117,10 +138,8 @@ class CircusRun {
       ),
     ];
     const isFinal = !retries.some((count) => (test.invocations ?? 0) < Number(count));
-    // Before version 30, all concurrent tests begin with the run.
-    const isEarly = test.concurrent && !(Symbol.for('EVENT_HANDLERS') in realm);
-    tests.begin(test, isEarly ? this.startMs : this.setupMs);
-    if (isFinal) this.running.set(test, 0);
+    if (!this.early.has(test)) tests.begin(test, this.setupMs);
+    if (isFinal) this.running.set(test, this.early.get(test) ?? 0);
     onSet(tests, test, 'status', () => {
       this.look(true);
       // jest adds some errors only after this.

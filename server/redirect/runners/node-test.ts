@@ -41,13 +41,17 @@ interface Test {
  * Calls back when the first test or hook is declared. The sign of that is the listener with which the harness waits for the
  * end of the process.
  *
+ * @param module - What the process must have loaded. One that only starts workers does not load `test`.
  * @internal
  */
-export function whenNodeTestsBegin(task: () => void): void {
+export function whenNodeTestsBegin(
+  task: () => void,
+  module = 'internal/test_runner/harness',
+): void {
   const { moduleLoadList = [] } = process as { moduleLoadList?: string[] };
   const look = (event: string, { name }: { name: string }): void => {
     if (event !== 'beforeExit' || name !== 'exitHandler') return;
-    if (!moduleLoadList.includes('NativeModule test')) return;
+    if (!moduleLoadList.includes(`NativeModule ${module}`)) return;
     process.off('newListener', look);
     task();
   };
@@ -61,7 +65,7 @@ export function afterNodeTests(task: () => void): void {
   whenNodeTestsBegin(() => {
     const { after } = require('node:test') as typeof import('node:test');
     queueMicrotask(() => topLevel.runInAsyncScope(() => after(task)));
-  });
+  }, 'test');
 }
 
 /** Call it from `whenNodeTestsBegin`. @internal */

@@ -32,7 +32,7 @@ export class TestWatcher implements FollowedTests {
   private readonly ofExec: ExecReporter;
   /** For the realms that have loaded an entry point, and so may have servers of their own. */
   private readonly inProcess = new WeakMap<object, () => TestReporter>();
-  /** The states of runners, and the realms of the runners that have none. */
+  /** What stands for each runner that was found. */
   private readonly watched = new WeakSet<object>();
   private contexts: WeakRef<vm.Context>[] = [];
   private attemptCount = 0;
@@ -44,7 +44,8 @@ export class TestWatcher implements FollowedTests {
   constructor(routes: () => Routes | null) {
     this.routes = routes;
     this.ofExec = new ExecReporter(OWN_ID, routes);
-    whenNodeTestsBegin(() => this.watch(process, globalThis, watchNodeTests));
+    // This may be the process that only starts the workers.
+    whenNodeTestsBegin(() => this.safely(() => watchNodeTests(this.listenerFor(globalThis))));
     // vitest has set its state when it evaluates a file, and jest when it begins to catch errors.
     new ReplacedMethod(vm, 'runInThisContext', () => void this.look()).install();
     new ReplacedMethod(vm, 'runInContext', (_, [, context]) => {
@@ -60,7 +61,7 @@ export class TestWatcher implements FollowedTests {
   }
 
   get worker(): string | undefined {
-    if (this.isRunnerFound) return OWN_ID;
+    if (this.isRunnerFound || this.hasSeenTest) return OWN_ID;
     return this.routes()?.reportedWorker ?? (workerId(process.env) === '' ? undefined : OWN_ID);
   }
 
@@ -84,7 +85,9 @@ export class TestWatcher implements FollowedTests {
   }
 
   confirmAtEnd(): void {
-    if (this.isConfirming || (workerId(process.env) === '' && !process.versions.bun)) return;
+    // `bun test` has no event at its end.
+    if (process.versions.bun && !this.isRunnerFound) this.confirm();
+    if (this.isConfirming || workerId(process.env) === '') return;
     this.isConfirming = true;
     process.once('exit', () => this.confirm());
     // vitest kills its workers.
@@ -93,11 +96,11 @@ export class TestWatcher implements FollowedTests {
 
   private lookForJest(): void {
     if (!process.env.JEST_WORKER_ID) return;
-    const contexts = this.contexts.flatMap((one) => one.deref() ?? []);
     this.safely(() => {
-      const found = contexts.findLast((one) => circusState(one) !== undefined);
-      if (found !== undefined)
-        this.lookInto(vm.isContext(found) ? globalOf(found) : (found as Realm));
+      for (const context of this.contexts.flatMap((one) => one.deref() ?? []).reverse()) {
+        const realm = vm.isContext(context) ? globalOf(context) : (context as Realm);
+        if (circusState(realm) !== undefined) return this.lookInto(realm);
+      }
     });
   }
 
