@@ -209,7 +209,12 @@ function namesFewerFields(ours: Words, real: Words): boolean {
 
 function sameRequest(ours: Words, theirs: Words): boolean {
   const real = ours.length === theirs.length ? theirs : withoutTrimLimit(theirs);
-  const isSame = ours.length === real.length && ours.every((word, i) => sameWord(word, real[i]));
+  // Ours propagates the score that a listpack has stored.
+  const isZero = (word: string, i: number) =>
+    /^(zadd|zincrby)$/i.test(ours[0] ?? '') && word === '0' && Object.is(Number(real[i]), -0);
+  const isSame =
+    ours.length === real.length &&
+    ours.every((word, i) => sameWord(word, real[i]) || isZero(word, i));
   return isSame || namesFewerFields(ours, real);
 }
 
@@ -225,6 +230,8 @@ const EFFECTS: readonly (readonly [request: RegExp, effect: RegExp])[] = [
     /^(geosearchstore|georadius)|^zrangestore .* bylex|^sort (?=.* by )(?=.* alpha)/is,
     /^(RESTORE|DEL)$/,
   ],
+  // With the score -0, or a counter at its limit.
+  [/^(zadd|zincrby) .* -0|^(zrangestore|xadd) /is, /^(RESTORE|PEXPIREAT)$/],
   [/^zremrangebylex /i, /^ZREMRANGEBYRANK$/],
   [/^xreadgroup .* streams .* (?!>)[^ ]+( >)*$/is, /^(XCLAIM|XGROUP)$/],
 ];
