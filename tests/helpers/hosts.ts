@@ -10,14 +10,7 @@ export interface Host {
 
 const NODE = process.execPath;
 const { ARM64_NODE = 'no-such-node', NEWEST_NODE = 'no-such-node' } = process.env;
-export const NO_PROC = [
-  'unshare',
-  '-rm',
-  'sh',
-  '-c',
-  'mount -t tmpfs none /proc && exec "$@"',
-  'sh',
-];
+const NO_PROC = ['unshare', '-rm', 'sh', '-c', 'mount -t tmpfs none /proc && exec "$@"', 'sh'];
 
 /** Runs a command as a user who has no other process, because the limit counts all of a user's threads. */
 export const withThreads = (count: number): string[] => [

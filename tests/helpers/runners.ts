@@ -200,7 +200,8 @@ export async function checkReports(t: Test, runner: Runner, setup: Setup) {
   const names = [...FAILURES, ...RUNNERS[runner.kind].failures];
   const titles = reports.map(({ title }) => title);
   t.equal(reports.length, names.length, { output, titles });
-  t.equal(output.match(/valkey-ts: .*/g)?.length, names.length, { output });
+  t.equal(output.match(/valkey-ts: the report of .* is file:/g)?.length, names.length, { output });
+  t.notMatch(output, /cannot follow|whole run/);
   for (const name of names) {
     const report = reports.find(({ title }) => new RegExp(`^all .*\\b${name}\\b`).test(title));
     const written = { silent: [], soft: ['soft', 'softer'] }[name] ?? [name];

@@ -1,8 +1,10 @@
 /** `VALKEY_TS_REPORT` under `valkey-ts exec`: a report for each failed test, or else one of all servers if the run fails. */
 import { basename } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { SystemClock } from '../../../datatypes/clock.js';
 import { nextIteration } from '../../../datatypes/event-loop.js';
 import { machineOffsetMs } from '../../../datatypes/true-timers.js';
+import { reportFolder } from '../../in-process/report/failures.js';
 import { Recording, type Reported } from '../../in-process/report/recording.js';
 import { reportFailure } from '../../in-process/report/report-files.js';
 import { TestReports } from '../../in-process/report/test-reports.js';
@@ -27,6 +29,7 @@ export class RunReport {
   /** The servers of each worker that is not in `recording` yet, by its number. */
   private readonly workers = new Map<number, readonly ValkeyServer[]>();
   private hadWorkers = false;
+  private hasReportedTest = false;
 
   constructor(running: readonly RunningServer[], run: string, tell: (text: string) => void) {
     this.running = running;
@@ -47,8 +50,9 @@ export class RunReport {
   answer(names = waitingMessages(this.run)): void {
     takeMessages(this.run, names, (message) => {
       try {
-        if (message.kind === 'capture') this.capture(message);
-        else this.tests.finish(message.id, message.failure);
+        if (message.kind === 'capture') return this.capture(message);
+        this.hasReportedTest ||= message.failure !== null;
+        this.tests.finish(message.id, message.failure);
       } catch (error) {
         this.tell(`the report of a test cannot be written: ${(error as Error).message}`);
       }
@@ -91,6 +95,9 @@ export class RunReport {
   write(program: string, failure: string, isRejected: boolean): void {
     const { recording } = this;
     const kinds = new Set(isRejected ? [] : readEvents(this.run).map(({ kind }) => kind));
+    // A runner that redraws the terminal may have erased the earlier lines.
+    if (this.hasReportedTest)
+      this.tell(`the reports of the failed tests are in ${pathToFileURL(reportFolder())}`);
     if (kinds.has('test-failed')) return;
     if (kinds.has('worker-connected')) this.tell(NO_TEST);
     for (const number of this.workers.keys()) this.endWorker(number);

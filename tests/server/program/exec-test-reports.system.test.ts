@@ -41,12 +41,13 @@ t.test('another worker appears only where it touches the keys of the test', asyn
       await redis.lpush('second', 1);
     });`,
   };
-  const { names, reports } = await failing(
+  const { names, output, reports } = await failing(
     t,
     exec('--', ...NODE_TEST, ...Object.keys(files)),
     files,
   );
   t.strictSame(names, ['victim.html']);
+  t.match(output, /the reports of the failed tests are in file:\S+\/reports\n$/);
   t.strictSame(commandsOf(reports[0]), [
     'own: set cart full',
     'own: lpush first 1',
