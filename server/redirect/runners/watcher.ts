@@ -120,16 +120,12 @@ export class TestWatcher implements FollowedTests {
 
   private listenerFor(realm: Realm): TestListener {
     const attempts = new WeakMap<object, Attempt>();
-    const reporters = () => [
-      this.inProcess.get(realm)?.(),
-      this.routes()?.reportsTests && this.ofExec,
-    ];
+    const reporters = (): TestReporter[] => {
+      const own = this.inProcess.get(realm)?.();
+      return [...(own ? [own] : []), ...(this.routes()?.reportsTests ? [this.ofExec] : [])];
+    };
     const attemptOf = (test: object, startMs = listener.idleSinceMs): Attempt => {
-      if (!attempts.has(test))
-        attempts.set(
-          test,
-          new Attempt(`${OWN_ID}-${++this.attemptCount}`, startMs, realm.process.env),
-        );
+      if (!attempts.has(test)) attempts.set(test, new Attempt(++this.attemptCount, startMs));
       return attempts.get(test) as Attempt;
     };
     const listener = {
@@ -140,7 +136,7 @@ export class TestWatcher implements FollowedTests {
         attempts.delete(test);
         attemptOf(test, startMs);
       },
-      fail: (test: object) => attemptOf(test).capture(reporters().filter((one) => !!one)),
+      fail: (test: object) => attemptOf(test).capture(reporters(), realm.process.env),
       end: (test: object, verdict?: Verdict) => {
         if (verdict !== undefined && !attemptOf(test).isCaptured) listener.fail(test);
         attempts.get(test)?.finish(verdict);
@@ -176,14 +172,12 @@ const globalOf = (context: vm.Context): Realm => new vm.Script('this').runInCont
 class Attempt {
   private readonly id: string;
   private readonly startMs: number;
-  private readonly env: NodeJS.ProcessEnv;
   private reporter: TestReporter | undefined;
   private captures = 0;
 
-  constructor(id: string, startMs: number, env: NodeJS.ProcessEnv) {
-    this.id = id;
+  constructor(number: number, startMs: number) {
+    this.id = `${OWN_ID}-${number}`;
     this.startMs = startMs;
-    this.env = env;
   }
 
   get isCaptured(): boolean {
@@ -191,10 +185,10 @@ class Attempt {
   }
 
   /** @param reporters - The first one that serves the test gets it. */
-  capture(reporters: readonly TestReporter[]): void {
+  capture(reporters: readonly TestReporter[], env: NodeJS.ProcessEnv): void {
     const { id, startMs } = this;
     this.reporter ??= reporters.find((one) => one.servesTest(startMs)) ?? reporters[0];
-    if (this.captures++ < MAX_CAPTURES) this.reporter?.capture(id, startMs, { ...this.env });
+    if (this.captures++ < MAX_CAPTURES) this.reporter?.capture(id, startMs, { ...env });
   }
 
   finish(verdict: Verdict | undefined): void {

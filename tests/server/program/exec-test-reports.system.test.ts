@@ -87,7 +87,7 @@ t.test("a test's own variables are hidden, also in the name of the file", async 
   const files = {
     'a.test.cjs': `${HEAD} const phrase = 'maple quartz violin';
       test('logs in with ' + phrase, async (t) => {
-        process.env.ANYTHING = phrase;
+        process.env = { ...process.env, ANYTHING: phrase };
         t.after(() => delete process.env.ANYTHING);
         await redis.set('login', phrase);
         throw new Error(phrase);
