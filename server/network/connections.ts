@@ -150,8 +150,6 @@ export class Connections {
       if (refused !== null) return this.refuseThrough(connection, refused);
       const client = clients.connect(connection);
       connection.client = client;
-      // Search adapts its replies to clients that name no library.
-      client.identity.libraryName = 'valkey-ts-console';
       if (connection.isSecure) this.logInByPeerCertificate(client, socket as TLSSocket);
       channel.on('message', (bytes: Buffer) => {
         if (client.closed) return;

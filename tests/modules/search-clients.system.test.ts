@@ -233,7 +233,6 @@ function testStore(name, work) {
   for (const [version, create] of [
     ['node-redis 4', (url) => nodeRedis4.createClient({ url })],
     ['the latest node-redis', (url) => createClient({ url })],
-    ['a node-redis without its name', (url) => createClient({ url, disableClientInfo: true })],
     ['the latest node-redis in RESP2', (url) => createClient({ url, RESP: 2 })],
   ]) {
     t.test(`${name} with ${version}`, async (t) => {
@@ -263,21 +262,6 @@ t.test('node-redis 4 finds the figures of FT.INFO in their places', async (t) =>
     percentIndexed: '1.000000',
     stopWords: { length: 33 },
   });
-});
-
-t.test('LangChain keeps its documents in a cluster if node-redis gives no name', async (t) => {
-  const cluster = await startOne(t, true);
-  const defaults = { disableClientInfo: true };
-  const redisClient = await createCluster({
-    rootNodes: [{ url: cluster.url }],
-    defaults,
-  }).connect();
-  const store = new RedisVectorStore(embeddings, { redisClient, indexName: 'food' });
-  const add = async () => {
-    for (const document of [...DOCUMENTS, ...DOCUMENTS]) await store.addDocuments([document]);
-  };
-  await add().finally(() => redisClient.close());
-  t.strictSame(await cluster.nodes[0].call('FT.SEARCH', 'food', '*', 'LIMIT', 0, 0), [6]);
 });
 
 const kindsOf = (found) => found.map((one) => (one[0] ?? one).metadata.kind);

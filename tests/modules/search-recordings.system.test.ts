@@ -142,7 +142,6 @@ for (const resp of [2, 3]) {
     const differences: object[] = [];
     let agreeing = 0;
     client.ask('HELLO', String(resp));
-    client.ask('CLIENT', 'SETINFO', 'LIB-NAME', 'recorder');
     for (const { case: name, steps = [] } of CASES) {
       client.ask('FLUSHALL');
       for (const [request, reply2, reply3, mark] of steps) {

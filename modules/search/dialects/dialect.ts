@@ -123,14 +123,9 @@ const NODE_REDIS_4: Dialect = {
   writeInfo: (reply, { counts, index }) => writeInfo(reply, infoForNodeRedis4(index, counts)),
 };
 
-/** A client without a name may be node-redis. Only FT.INFO is adapted: misreading it loses data, and its fields stay the same. */
-const NAMELESS_RESP3: Dialect = { ...VALKEY, sumsShards: true, writeInfo: NODE_REDIS.writeInfo };
-
-/** Adapts the server's dialect to a client. @param library - Its name, which may end with a tag, a space, and its version. */
+/** Adapts the server's dialect to a client. @param library - Its name, which may end with a tag, and its version. */
 export function dialectFor(dialect: Dialect, library: string, resp: number): Dialect {
-  if (dialect !== VALKEY) return dialect;
-  if (resp === 3 && library.startsWith(' ')) return NAMELESS_RESP3;
-  if (!library.startsWith('node-redis')) return dialect;
+  if (dialect !== VALKEY || !library.startsWith('node-redis')) return dialect;
   // node-redis 4 reports the version of its package `@redis/client`.
   if (library.includes(' 1.')) return NODE_REDIS_4;
   return resp === 3 ? NODE_REDIS_RESP3 : NODE_REDIS;
