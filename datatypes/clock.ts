@@ -59,6 +59,8 @@ export interface Clock {
   readonly everSkippedMs?: number;
   /** A manual clock stops at each of their dates. @internal */
   readonly deadlines?: Set<Deadlines>;
+  /** A manual clock tells them by how many ms a test is about to move it. @internal */
+  readonly moveListeners?: Set<(ms: number) => void>;
   /** Runs `task` just before a test advances the time. Clocks that follow real time never run it. */
   beforeMove?(task: () => void): Timer;
 }
@@ -249,6 +251,8 @@ export class ManualClock implements Clock {
   isShared = false;
   /** @internal */
   readonly deadlines = new Set<Deadlines>();
+  /** @internal */
+  readonly moveListeners = new Set<(ms: number) => void>();
   private readonly timers = new Set<PendingTimer>();
   private timersSet = 0;
   minPeriodMs = 0;
@@ -342,6 +346,7 @@ export class ManualClock implements Clock {
       const ms = atMs - this.offsetMs - this.passedMs;
       if (ms >= 0) return this.move(ms);
       await this.quiet.reached();
+      for (const listener of this.moveListeners) listener(ms);
       this.offsetMs += ms;
     });
   }
@@ -364,6 +369,7 @@ export class ManualClock implements Clock {
 
   private async move(ms: number, maxIterations?: number): Promise<void> {
     await this.quiet.reached(maxIterations);
+    if (maxIterations === undefined) for (const listener of this.moveListeners) listener(ms);
     const untilMs = this.passedMs + ms;
     this.minPeriodMs = ms / MAX_RUNS;
     // A client that never pauses sets new timers without end, for its replicas: it is not waited for twice at one time.

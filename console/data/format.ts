@@ -48,10 +48,25 @@ export function axisLabels(ticks: readonly number[], format: (value: number) => 
   return differ(plain) ? plain : ticks.map((tick, i) => (tick === ticks[i - 1] ? '' : `${tick}`));
 }
 
+const UNITS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 };
+
+/** As in `1 h 30 min 2.5 s`. @param maxParts - Smaller units are dropped. */
+export function exactDuration(ms: number, maxParts = 4): string {
+  if (ms < UNITS.s) return `${Number(ms.toFixed(3))} ms`;
+  let rest = Math.round(ms);
+  const parts = Object.entries(UNITS).flatMap(([unit, unitMs]) => {
+    const amount = unit === 's' ? rest / unitMs : Math.floor(rest / unitMs);
+    rest %= unitMs;
+    return ms < unitMs ? [] : [[amount, unit] as const];
+  });
+  const isCut = maxParts < 4 && parts.length > 1;
+  const shown = parts.slice(0, maxParts).map(([n, unit]) => [isCut ? Math.floor(n) : n, unit]);
+  return shown.flatMap((part) => (part[0] === 0 ? [] : part)).join(' ');
+}
+
 /** In the largest unit of which there are at least two. */
 export function duration(ms: number): string {
-  const units = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 };
-  const [unit, unitMs] = Object.entries(units).find(
+  const [unit, unitMs] = Object.entries(UNITS).find(
     ([name, one]) => ms >= (name === 's' ? one : 2 * one),
   ) ?? [ms === 0 ? 's' : 'ms', 1];
   return `${count(ms / unitMs)} ${unit}`;

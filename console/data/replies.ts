@@ -44,3 +44,9 @@ export function encodeRequest(request: CommandWords): string {
   const words = request.map(String).map((word) => `$${word.length}\r\n${word}\r\n`);
   return `*${request.length}\r\n${words.join('')}`;
 }
+
+/** Whether a reply in RESP has nothing but nulls, zeros and empty aggregates. */
+export const isEmptyReply = (reply: string): boolean =>
+  /^(?:(?:[*%~]\d+|[$*]-1|_|:0)\r\n)+$/.test(reply);
+
+export const runsScript = (command: string): boolean => /^(eval(sha)?|fcall)(_ro)?$/i.test(command);

@@ -55,6 +55,8 @@ interface Moment extends Origin {
   readonly node: string;
   /** The number of events of that node that were dropped just before this one. */
   readonly gap?: number;
+  /** For a row that stands for several events: how many, and the time of the last. Nothing new happened until then. */
+  readonly repeats?: { readonly count: number; readonly untilMs: number };
 }
 
 export interface CommandEvent extends Moment {
@@ -70,6 +72,11 @@ export interface CommandEvent extends Moment {
   readonly cutReplyBytes: number;
   /** The effect of an injected fault on the request; empty if there was none. */
   readonly fault: string;
+  /** Whether it has changed data, or is a write that a transaction has queued. */
+  readonly hasWritten: boolean;
+  /** The request was blocked or held back. If it has got a reply, that is a later event, with `waitedMs`. */
+  readonly isWaiting?: true;
+  readonly waitedMs?: number;
   /** The index of its error in `Report.errors`. */
   readonly error?: number;
   /** The commands that its scripts have run, and those that have failed in its transaction. Their `client` is the origin. */
@@ -83,12 +90,15 @@ export interface MessageEvent
   readonly kind: 'message';
 }
 
-/** An expiry, a restart, the start or end of a fault, or the version that a rejected request needs. */
+/** An expiry, a move of the clock, a restart, the start or end of a fault, or the version that a rejected request needs. */
 export interface NoteEvent extends Moment {
   readonly kind: 'note';
   readonly text: string;
   readonly db: number;
+  /** The key that has expired. */
   readonly keys: readonly string[];
+  /** How far the test moves a manual clock, starting at `atMs`. */
+  readonly clockMs?: number;
 }
 
 export type ReportEvent = CommandEvent | MessageEvent | NoteEvent;

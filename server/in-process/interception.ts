@@ -75,6 +75,7 @@ export class Interception implements Interceptor {
 
   stop(): void {
     this.faults.stop();
+    this.recorder?.detach();
   }
 
   /** Begins to record for a report, unless it does. */
@@ -91,6 +92,8 @@ export class Interception implements Interceptor {
     const isObserved = this.history !== null || this.events.listenerCount('command') > 0;
     if (client.id === INTERNAL_CLIENT_ID && client.transport instanceof LocalConnection) {
       recorder?.command(client, request, entry);
+      server.executor.execute(client, request, entry);
+      return recorder?.ran(client, entry);
     }
     const isNeeded = isObserved || recorder !== null || faults.anyActive;
     if (!isNeeded || isExempt(client)) {
@@ -105,7 +108,7 @@ export class Interception implements Interceptor {
     const wasDelayed = faults.wasDelayed(client);
     if (isObserved && !wasDelayed) this.record(client, request, sent);
     const action = faults.actionFor(sent, entry, wasDelayed);
-    const recorded = wasDelayed ? undefined : recorder?.command(client, request, entry);
+    const recorded = recorder?.command(client, request, entry);
     if (recorded !== undefined && action !== null) recorded.fault = describe(action);
     if (action?.kind === 'delay') faults.delayRequest(client, action.ms);
     else if (action?.kind === 'drop' && action.when === 'before') server.clients.closeNow(client);
@@ -114,6 +117,7 @@ export class Interception implements Interceptor {
       server.executor.execute(client, request, entry, refused);
       if (action?.kind === 'drop') server.clients.closeNow(client);
     }
+    recorder?.ran(client, entry);
   }
 
   /** Whether it is another server of the network: a Sentinel, MIGRATE, or a replica, also before its PSYNC. */

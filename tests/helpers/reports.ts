@@ -29,7 +29,11 @@ export function leavesReports(t: Test, cwd: string, program: string, ...args: st
   t.matchStrict(first, {
     title: /a login ends$/,
     failure: /'open' !== null|open[\s\S]*null/,
-    events: [{ words: ['SET'] }, { words: ['GET', 'session'], reply: '$4\r\nopen\r\n' }],
+    events: [
+      { words: ['SET'] },
+      { clockMs: 9000 },
+      { words: ['GET', 'session'], reply: '$4\r\nopen\r\n' },
+    ],
     keys: [{ name: 'session', ttlMs: 1000 }],
   });
   t.strictSame([closed.failure, closed.events], ['closed early', []]);

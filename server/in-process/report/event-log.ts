@@ -22,17 +22,19 @@ export interface Recorded<Event extends RecordedEvent = RecordedEvent> {
   lastOrder: number;
   /** The remote address of the client of a command, or of the receiver of a message. */
   readonly peer: string | undefined;
-  readonly event: Event;
+  event: Event;
   calls: EventLog | null;
 }
 
 export const sizeOf = ({ calls }: Recorded): number => 1 + (calls?.size ?? 0);
 
 export class EventLog {
-  /** All events, including those that were dropped. */
+  /** All events, including those that were dropped, but not those that were folded. */
   count = 0;
   /** The events that are kept, and their calls. */
   size = 0;
+  /** The events at the end that `fold` has not seen. */
+  unfolded = 0;
   private readonly capacity: number;
   private readonly latest = new Denque<Recorded>();
   private readonly evidence = new Set<Recorded>();
@@ -57,6 +59,7 @@ export class EventLog {
   add<Event extends RecordedEvent>(event: Event, order: number, peer?: string): Recorded<Event> {
     const recorded = { index: this.count++, order, lastOrder: order, peer, event, calls: null };
     this.latest.push(recorded);
+    this.unfolded++;
     this.grow(1);
     return recorded;
   }
@@ -66,7 +69,24 @@ export class EventLog {
     this.latest.push({ ...last, lastOrder: last.order, peer: undefined, event, calls: null });
     last.index = this.count++;
     this.latest.push(last);
+    this.unfolded++;
     this.grow(1);
+  }
+
+  /** Offers the new events in order, and removes those that an earlier one stands for. They leave no gap. */
+  fold(isAbsorbed: (one: Recorded) => boolean): void {
+    const added: Recorded[] = [];
+    while (added.length < this.unfolded && this.latest.length > 0)
+      added.push(this.latest.pop() as Recorded);
+    this.unfolded = 0;
+    this.count -= added.length;
+    for (const one of added.reverse()) {
+      if (!this.evidence.has(one) && isAbsorbed(one)) this.size -= sizeOf(one);
+      else {
+        one.index = this.count++;
+        this.latest.push(one);
+      }
+    }
   }
 
   addCall<Event extends RecordedEvent>(caller: Recorded, event: Event): Recorded<Event> {

@@ -11,9 +11,14 @@ export interface RecordedCommand extends Mutable<Omit<CommandEvent, 'node' | 'er
   names: readonly string[];
   /** The key of its error in `ErrorCounts`. */
   errorKey: string | null;
+  /** Clients may share a name and an address. */
+  clientId: number;
 }
 
-export type RecordedEvent = RecordedCommand | Omit<NoteEvent, 'node'> | Omit<MessageEvent, 'node'>;
+export type RecordedEvent =
+  | RecordedCommand
+  | Mutable<Omit<NoteEvent, 'node'>>
+  | Mutable<Omit<MessageEvent, 'node'>>;
 
 /** This many keys of a request are recorded whatever their length. */
 const MIN_KEYS = 20;

@@ -34,7 +34,7 @@ export function exportEvents(
     const client = redactor.bytes(event.client);
     if (event.kind === 'message')
       return { ...event, ...common, client, ...exportReply(event, [], redactor) };
-    const { errorKey, names, ...command } = event;
+    const { clientId, errorKey, names, ...command } = event;
     return {
       ...command,
       ...common,

@@ -1,4 +1,5 @@
 /** Records what happens at a server, for its report: requests with their replies, messages, expiries, faults and restarts. */
+import { exactDuration } from '../../../console/data/format.js';
 import { SystemClock } from '../../../datatypes/clock.js';
 import type { KeyspaceObserver } from '../../../datatypes/keyspace/observer.js';
 import { passwordsIn } from '../../../protocol/passwords.js';
@@ -14,34 +15,45 @@ import { ErrorCounts } from './error-counts.js';
 import { EventLog, type Recorded } from './event-log.js';
 import {
   type RecordedCommand,
+  type RecordedEvent,
   shortened,
   shortenedKeys,
   shortenedReply,
   shortenedRequest,
 } from './events.js';
 import { secretsOfRequest } from './known-secrets.js';
+import { Repeats } from './repeats.js';
 import { ReplyTap } from './reply-tap.js';
 import { REDACTED } from './secrets.js';
 
 /** The name of `server.call` in a report. */
 export const TEST_CLIENT = 'test';
 export const MAX_PASSWORDS = 1000;
+/** Events are folded when their replies have been sent, or when this many have waited for that. */
+const MAX_UNFOLDED = 500;
 
 type FindKeys = (request: Request, entry: CommandEntry | undefined) => Uint8Array[];
 type Command = Recorded<RecordedCommand>;
 
 export class Recorder implements Tracer {
-  events = new EventLog();
   errors = new ErrorCounts();
   /** Those that requests have contained, also before a reset. */
   readonly passwords = new Set<string>();
   startMs = 0;
   private isPaused = false;
+  private log = new EventLog();
+  private repeats = new Repeats();
+  /** The offsets at which the replies of the events that are not folded yet end. */
+  private unsent: { readonly client: Client; readonly end: number }[] = [];
+  /** The count of changes before the running command, and before the running call of its script. */
+  private dirty = { command: 0, call: 0 };
   private server: Server;
   private readonly keysOf: FindKeys;
   private readonly realTime = new SystemClock({ keepsAlive: false });
   private readonly taps = new WeakMap<Client, ReplyTap>();
   private latestOf = new WeakMap<Client, Command>();
+  /** The row at which a client began to wait, and the event that gets its reply. A reset does not end a wait. */
+  private readonly waits = new WeakMap<Client, { row: Command; late: RecordedCommand }>();
 
   constructor(server: Server, keysOf: FindKeys) {
     this.server = server;
@@ -57,8 +69,19 @@ export class Recorder implements Tracer {
     this.note('restarted');
   }
 
+  /** The clock may outlive the engine. */
+  detach(): void {
+    this.server.context.clock.moveListeners?.delete(this.clockMoves);
+  }
+
+  get events(): EventLog {
+    this.fold();
+    return this.log;
+  }
+
   clear(): void {
-    this.events = new EventLog();
+    this.log = new EventLog();
+    this.repeats = new Repeats();
     this.errors = new ErrorCounts();
     this.latestOf = new WeakMap();
     this.startMs = this.nowMs;
@@ -72,9 +95,35 @@ export class Recorder implements Tracer {
     return Math.floor(this.server.context.clock.nowMicros() / 1000);
   }
 
+  private readonly clockMoves = (clockMs: number): void => {
+    if (clockMs === 0) return;
+    const text = `clock ${clockMs > 0 ? 'advances' : 'goes back'} by ${exactDuration(Math.abs(clockMs))}`;
+    this.add({ kind: 'note', atMs: this.nowMs, text, db: 0, keys: [], clockMs });
+  };
+
+  private add<Event extends RecordedEvent>(event: Event, client?: Client): Recorded<Event> {
+    if (this.log.unfolded >= MAX_UNFOLDED && this.server.clients.executing === null) this.fold();
+    return this.log.add(event, this.realTime.elapsedMs(), client?.transport?.remoteAddress);
+  }
+
+  private fold(): void {
+    this.unsent = [];
+    this.log.fold((one) => this.repeats.absorb(one));
+  }
+
+  private get areRepliesSent(): boolean {
+    for (let last = this.unsent.at(-1); last !== undefined; last = this.unsent.at(-1)) {
+      if (!last.client.closed && this.taps.get(last.client)?.hasPassed(last.end) === false)
+        return false;
+      this.unsent.pop();
+    }
+    return this.server.clients.executing === null;
+  }
+
   private observe(): void {
     this.server.clients.tracer = this;
-    const { keyspace, rejections } = this.server.context;
+    const { clock, keyspace, rejections } = this.server.context;
+    clock.moveListeners?.add(this.clockMoves);
     rejections.listener = (one) => this.note(`${sentenceOf(one)}. ${one.remedy}.`);
     const observer = keyspace.observer;
     const expired: KeyspaceObserver['expired'] = (database, ref) => {
@@ -93,14 +142,19 @@ export class Recorder implements Tracer {
     const { executing } = this.server.clients;
     const running = executing && this.latestOf.get(executing);
     const event = { kind: 'note', atMs: this.nowMs, text, db, keys } as const;
-    if (running && running === this.events.last)
-      this.events.addBeforeLast({ ...event, atMs: running.event.atMs });
-    else this.events.add(event, this.realTime.elapsedMs());
+    if (running && running === this.log.last)
+      this.log.addBeforeLast({ ...event, atMs: running.event.atMs });
+    else this.add(event);
   }
 
-  /** Call it before the request runs. */
+  /** Call it before the request runs, and `ran` after. A request that was held back comes again. */
   command(client: Client, request: Request, entry: CommandEntry | undefined): RecordedCommand {
     const { stats, transaction, transport } = client;
+    if (this.areRepliesSent) this.fold();
+    const { dirty } = this.server.context.effects;
+    this.dirty = { command: dirty, call: dirty };
+    const late = this.endWait(client);
+    if (late !== undefined) return late;
     const event = this.eventOf(client, request, entry, nameOf(client), this.nowMs);
     if (entry?.isExec && transaction) {
       const names = new Set(event.names);
@@ -108,10 +162,7 @@ export class Recorder implements Tracer {
       event.names = [...names];
       event.keys = [...new Set(shortenedKeys(this.queuedKeys(client)))];
     }
-    this.latestOf.set(
-      client,
-      this.events.add(event, this.realTime.elapsedMs(), transport?.remoteAddress),
-    );
+    this.latestOf.set(client, this.add(event, client));
     if (transport === null) return event;
     const tap = this.taps.get(client) ?? new ReplyTap(transport, stats.netOutputBytes);
     this.taps.set(client, tap);
@@ -119,7 +170,43 @@ export class Recorder implements Tracer {
     return event;
   }
 
+  ran(client: Client, entry: CommandEntry | undefined): void {
+    const row = this.latestOf.get(client);
+    if (row === undefined) return;
+    const { event } = row;
+    if (client.waiting !== null || client.paused) {
+      const { waitedMs, ...request } = event;
+      row.event = { ...request, isWaiting: true, hasWritten: false };
+      this.waits.set(client, { row, late: event });
+      return;
+    }
+    const isQueued = client.transaction !== null && entry?.isWrite === true;
+    // A client that is still blocked runs a long command.
+    event.hasWritten =
+      isQueued || client.blocked || this.dirty.command !== this.server.context.effects.dirty;
+    this.unsent.push({ client, end: this.outputOffset(client) });
+  }
+
+  /** The reply gets its own row, after whatever has caused it. */
+  private endWait(client: Client): RecordedCommand | undefined {
+    const wait = this.waits.get(client);
+    if (wait === undefined) return undefined;
+    this.waits.delete(client);
+    const { late, row } = wait;
+    const { nowMs } = this;
+    Object.assign(late, {
+      atMs: nowMs,
+      hasWritten: false,
+      waitedMs: Math.max(0, nowMs - late.atMs),
+    });
+    const added = this.add(late, client);
+    row.lastOrder = added.order;
+    this.latestOf.set(client, added);
+    return late;
+  }
+
   failed(client: Client, error: Refusal, request?: Request): void {
+    this.endWait(client);
     if (!this.latestOf.has(client)) return;
     if (request === undefined && error.message.startsWith('ERR Protocol error'))
       this.command(client, new Request(1), undefined).words = ['(malformed)'];
@@ -132,8 +219,7 @@ export class Recorder implements Tracer {
   }
 
   unblocked(client: Client): void {
-    const latest = this.latestOf.get(client);
-    if (latest !== undefined) latest.lastOrder = this.realTime.elapsedMs();
+    if (this.endWait(client)) this.unsent.push({ client, end: this.outputOffset(client) });
   }
 
   scriptCalled(client: Client, request: Request, reply: Uint8Array): void {
@@ -144,10 +230,9 @@ export class Recorder implements Tracer {
   pushed(client: Client, message: Uint8Array): void {
     if (this.isPaused || !this.taps.has(client)) return;
     const receiver = { client: nameOf(client), db: client.db.id };
-    this.events.add(
+    this.add(
       { kind: 'message', atMs: this.nowMs, keys: [], ...receiver, ...shortenedReply(message) },
-      this.realTime.elapsedMs(),
-      client.transport?.remoteAddress,
+      client,
     );
   }
 
@@ -172,7 +257,10 @@ export class Recorder implements Tracer {
     origin: string,
   ): void {
     const event = this.eventOf(client, request, this.entryOf(request), origin, caller.event.atMs);
-    const call = this.events.addCall(caller, Object.assign(event, shortenedReply(reply)));
+    const { dirty } = this.server.context.effects;
+    event.hasWritten = origin === 'script' && dirty !== this.dirty.call;
+    this.dirty.call = dirty;
+    const call = this.log.addCall(caller, Object.assign(event, shortenedReply(reply)));
     if (event.reply.startsWith('-')) this.countError(caller, call, event.reply);
   }
 
@@ -185,7 +273,7 @@ export class Recorder implements Tracer {
     const { count, isRoutine } = this.errors.groups.get(event.errorKey) ?? {};
     if (isRoutine && count !== 1) return;
     if (failed !== request) request.calls?.keepError(failed, event.keys, count === 1);
-    this.events.keepError(request, event.keys, count === 1);
+    this.log.keepError(request, event.keys, count === 1);
   }
 
   private entryOf(request: Request): CommandEntry | undefined {
@@ -197,7 +285,7 @@ export class Recorder implements Tracer {
   }
 
   private eventOf(
-    { db }: Client,
+    { db, id }: Client,
     request: Request,
     entry: CommandEntry | undefined,
     client: string,
@@ -218,6 +306,8 @@ export class Recorder implements Tracer {
       cutReplyBytes: 0,
       fault: '',
       errorKey: null,
+      clientId: id,
+      hasWritten: true,
     };
   }
 

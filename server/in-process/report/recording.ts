@@ -59,7 +59,10 @@ export class Recording {
       for (const secret of secretsOfServer(engine.context.config, plan)) this.passwords.add(secret);
     const events = nodes.map(({ node, recorder }) => {
       const source = { ...origin, node: `${server} ${node}`.trim() };
-      return recorder === null ? [] : this.addEvents(recorder, source, node !== '');
+      // The nodes share their clock.
+      const isHidden = ({ event }: Recorded) =>
+        node !== '' && (isRouting(event) || ('clockMs' in event && recorder !== recorders[0]));
+      return recorder === null ? [] : this.addEvents(recorder, source, isHidden);
     });
     this.hasRecorder ||= recorders.length > 0;
     this.times = {
@@ -77,12 +80,15 @@ export class Recording {
   }
 
   /** @returns The events, the most useful first. */
-  private addEvents(recorder: Observed, source: Source, isNode: boolean): SourcedEvent[] {
+  private addEvents(
+    recorder: Observed,
+    source: Source,
+    isHidden: (one: Recorded) => boolean,
+  ): SourcedEvent[] {
     for (const [key, group] of recorder.errors.groups) this.errors.add(key, group);
     for (const password of recorder.passwords)
       if (this.passwords.size < MAX_PASSWORDS) this.passwords.add(password);
     const all = recorder.events.byImportance.map((one) => ({ ...one, source }));
-    const isHidden = ({ event }: Recorded) => isNode && isRouting(event);
     let hidden = 0;
     for (const one of all.toSorted((a, b) => a.index - b.index)) {
       one.index -= hidden;

@@ -46,6 +46,10 @@ export class ReplyTap {
     };
   }
 
+  hasPassed(offset: number): boolean {
+    return this.offset >= offset;
+  }
+
   /** Assigns the bytes that are sent from the offset `start` on to `holder`, until the next request. */
   expect(holder: ReplyHolder | null, start: number): void {
     // The request before has had no reply, as under CLIENT REPLY OFF.

@@ -73,15 +73,15 @@ t.test('floods of errors are counted, and leave room for a new one', async (t) =
   t.equal(new Set(events.map(({ error }) => error)).size, 101);
 });
 
-t.test('a blocked command that fails after it was dropped is back', async (t) => {
+t.test('a blocked command that fails after it was dropped has its error', async (t) => {
   const { send, server } = await recording(t);
   const id = await send('CLIENT', 'ID');
   const blocked = send('BLPOP', 'jobs', 0);
-  for (let i = 0; i < 10_100; i++) await server.call('PING');
+  for (let i = 0; i < 10_100; i++) await server.call('INCR', 'n');
   await server.call('CLIENT', 'UNBLOCK', id, 'ERROR');
   await blocked;
   const { events } = reportOf(t, server);
-  t.strictSame([events.length, lineOf(events[0])], [10_000, 'BLPOP jobs 0 -UNBLOCKED']);
+  t.strictSame([events.length, lineOf(events.at(-1))], [10_000, 'BLPOP jobs 0 -UNBLOCKED']);
 });
 
 t.test('scripts and functions have their commands, with the errors that they ignore', async (t) => {
@@ -172,16 +172,17 @@ for (const [name, open] of Object.entries({
     await send('PUBLISH', 'c', 'd');
     await send('RPUSH', 'l', 'x');
     await blocked;
-    t.strictSame(reportOf(t, server).events.slice(-9).map(lineOf), [
+    t.strictSame(reportOf(t, server).events.slice(-10).map(lineOf), [
       'subscribe c >3 $9 subscribe $1 c :1',
       'PUBLISH c a :1',
       'received >3 $7 message $1 c $1 a',
       'publish c b :1',
       'received >3 $7 message $1 c $1 b',
-      'blpop l 0 *2 $1 l $1 x',
+      'blpop l 0',
       'PUBLISH c d :1',
       'received >3 $7 message $1 c $1 d',
       'RPUSH l x :1',
+      'blpop l 0 *2 $1 l $1 x',
     ]);
   });
 }

@@ -45,10 +45,12 @@ for (const [name, connect] of Object.entries({
     t.strictSame(linesOf(report).slice(2), [
       '0 incr n => :1',
       '0 set s 1 PX 50 => +OK',
-      '0 blpop jobs 0 => *2 $4 jobs $1 a',
+      '0 blpop jobs 0 =>',
+      '0 clock advances by 60 ms',
       '51 s expired',
       '60 GET s => $-1',
       '60 RPUSH jobs a => :1',
+      '60 blpop jobs 0 => *2 $4 jobs $1 a',
       '60 incr n => :2',
       '60 multi => +OK',
       '60 incr n => +QUEUED',
@@ -78,7 +80,9 @@ t.test('faults and restarts are recorded, and a reset begins anew', async (t) =>
   await call('GET', 'n');
   t.strictSame(linesOf(reportOf(t, server)), [
     '0 PING => -ERR no injected',
-    '0 ECHO late => $4 late delayed 30 ms',
+    '0 ECHO late => delayed 30 ms',
+    '0 clock advances by 30 ms',
+    '30 ECHO late => $4 late delayed 30 ms',
     '30 fault: frozen',
     '30 fault: no longer frozen',
     '30 INCR n => dropped after it ran',
