@@ -22,14 +22,14 @@ t.test('vitest', { skip: WITH_BROWSER.skip || FULL_RUN_ONLY.skip || offline() },
   const page = await firstScreen(t, ['npx', 'vitest', 'run', 'shop'], installed);
   await shows(page, '.errors', /^1 error reply 1 × LPUSH views:ada in EXEC WRONGTYPE/);
   await shows(page, '.events', /incr views:ada 1 .*WRONGTYPE.* 2,0\d\d events not kept/);
-  await page.getByRole('link', { name: 'session:ada' }).last().click();
+  await press(page, /^lost expiry/);
+  await press(page, /^Show its/);
   await shows(page, '.events', /not kept .*open EX 60 OK .*renewed OK .*ttl session:ada -1$/);
   t.strictSame(await findings(page), []);
 });
 
 t.test('pytest', { skip: WITH_BROWSER.skip || needsPython().skip }, async (t) => {
   const page = await firstScreen(t, [PYTHON, '-m', 'pytest', 'test_stock.py']);
-  await shows(page, '.run-output', /FAILED test_stock.py::test_stock_is_reserved/);
   await shows(page, '.errors', /^1 error reply 1 × DECRBY stock:tea in script ERR .* 1 error that/);
   t.strictSame(await findings(page), []);
   await page.setViewportSize({ width: 400, height: 720 });
@@ -37,7 +37,7 @@ t.test('pytest', { skip: WITH_BROWSER.skip || needsPython().skip }, async (t) =>
   t.strictSame(await findings(page), []);
   await press(page, /^1 × DECRBY/);
   await press(page, /^Show its/);
-  await shows(page, '.events', /^\S+ ms client \d+ SET stock:tea 5.0 OK/);
+  await shows(page, '.events', /^\S+ m?s client \d+ SET stock:tea 5.0 OK/);
 });
 
 t.test('a BullMQ worker', WITH_BROWSER, async (t) => {
@@ -61,16 +61,16 @@ t.test('the filter, folded commands, the events of a key, and markup', WITH_BROW
   const other = server.client();
   await other.call('SELECT', 1);
   await other.call('INCR', 'k');
-  for (let i = 0; i < 1000; i++) await call('PING');
+  for (let i = 0; i < 1000; i++) await call('INCR', 'n');
   await fail();
   const page = await openPage(
     t,
     pathToFileURL(server.report(join(temporaryFolder(t), 'r.html'))).href,
   );
   await shows(page, '.errors', /^2 error replies 2 × EVAL <img src=x onerror=alert\(1\)>$/);
-  await shows(page, '.events', /2 commands: RPUSH, GET \+0 ms test LRANGE/);
+  await shows(page, '.events', /2 commands: RPUSH, GET on k other \+0 ms test LRANGE/);
   await press(page, /^2 commands/);
-  await shows(page, '.events', /script RPUSH k a b 2 script GET other \(nil\)/);
+  await shows(page, '.events', /script RPUSH k a b 2 script GET other miss \(nil\)/);
   const filters = {
     '(error)': /^(EVAL .*?>" ?){2}$/,
     '["a", "b"]': /^LRANGE k 0 -1$/,
@@ -85,6 +85,6 @@ t.test('the filter, folded commands, the events of a key, and markup', WITH_BROW
   await page.getByRole('link', { name: 'Show its events' }).click();
   await shows(page, '.events .request', /^SET .* FLUSHDB DEL .* 0 RPUSH k a b LRANGE k 0 -1$/);
   await press(page, 'Next error like this');
-  await shows(page, '.events', /^Show earlier events .*PONG .* EVAL .*alert\(1\)>$/);
+  await shows(page, '.events', /^Show earlier events .*INCR n 1000 .* EVAL .*alert\(1\)>$/);
   t.equal(await page.locator('img').count(), 0);
 });

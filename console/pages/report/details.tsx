@@ -3,10 +3,10 @@ import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { Bytes, Facts, KeyLink, TypeTag } from '../../components/basics.js';
 import { IconButton } from '../../components/icons.js';
 import { RecordedKeys } from '../../connection/recorded-keys.js';
-import { counted, duration } from '../../data/format.js';
+import { counted, duration, exactDuration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
 import { textOf } from '../../data/text.js';
-import { offsetText, replyOf, requestText } from './events.js';
+import { offsetText, repeatsText, replyOf, requestText } from './events.js';
 import { linkToEvents, occurrencesOf, touches, withCalls } from './rows.js';
 
 const MAX_KEYS = 50;
@@ -24,7 +24,9 @@ export function Details({ event, onBack, onReveal, onServer, report }: DetailsPr
   useLayoutEffect(() => onServer(event.server), [event.server]);
   const isCommand = event.kind === 'command';
   const facts = [
-    ['Time', offsetText(event.atMs - report.startMs)],
+    ['Time', offsetText(event.atMs - report.startMs, 4)],
+    ['Repeated', repeatsText(event, report.startMs)],
+    ['Waited', isCommand && event.waitedMs !== undefined ? exactDuration(event.waitedMs) : ''],
     ['Client', event.kind === 'note' ? '' : textOf(event.client)],
     ['Node', event.node],
     ['Database', `${event.db}`],

@@ -4,17 +4,21 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Bytes } from '../../components/basics.js';
 import { moveFocus } from '../../components/hooks.js';
 import { Icon } from '../../components/icons.js';
-import { count, counted } from '../../data/format.js';
+import { expiryOf, expiryText } from '../../data/expiries.js';
+import { count, counted, exactDuration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
-import { textOf } from '../../data/text.js';
-import { offsetText, replyOf, requestText } from './events.js';
-import { callsOf, isError, type Row, rowsOf, withCalls } from './rows.js';
+import { commandText, textOf } from '../../data/text.js';
+import { Difference } from './clue-list.js';
+import { briefRequest, grouped, offsetText, repeatsText, replyOf } from './events.js';
+import { CHANNELS, type KeyHistory } from './key-history.js';
+import { callsOf, isError, noteOrigin, type Row, rowsOf, withCalls } from './rows.js';
 
 const PAGE = 500;
 const MAX_LINE = 200;
 
 interface RowProps {
   readonly report: Report;
+  readonly history: KeyHistory;
   readonly selected: ReportEvent | undefined;
   /** Null without a filter. */
   readonly matches: ((event: ReportEvent) => boolean) | null;
@@ -42,9 +46,16 @@ export function EventList({ finalGap, rows, ...props }: EventListProps) {
   }, []);
   const shown = rows.slice(first, end);
   const tabStop = shown.find(isSelected) ?? shown.at(-1);
-  const move = (index: number, toMs: number) => {
-    const ms = toMs - (rows[index - 1]?.event.atMs ?? report.startMs);
-    return report.isClockManual && ms !== 0 && <li class="clock">clock {offsetText(ms)}</li>;
+  const jumps = useMemo(() => jumpsOf(rows, report), [rows]);
+  const move = (index: number) => {
+    const ms = report.isClockManual ? (jumps[index] ?? 0) : 0;
+    return (
+      ms !== 0 && (
+        <li class="clock">
+          {exactDuration(Math.abs(ms))} {ms > 0 ? 'later' : 'earlier'}
+        </li>
+      )
+    );
   };
   const more = (which: string, hidden: number, range: readonly [number, number]) =>
     hidden > 0 && (
@@ -66,16 +77,31 @@ export function EventList({ finalGap, rows, ...props }: EventListProps) {
       {shown.map((row, i) => (
         <Fragment key={first + i}>
           <Gap size={row.gap} unit="event" />
-          {move(first + i, row.event.atMs)}
+          {move(first + i)}
           <EventRow {...props} event={row.event} isTabStop={row === tabStop} />
           {callsOf(row.event).length > 0 && <Calls {...props} event={row.event} />}
         </Fragment>
       ))}
       {more('later', rows.length - end, [first, end + PAGE])}
       {end >= rows.length && <Gap size={finalGap} unit="event" />}
-      {end >= rows.length && move(rows.length, report.endMs)}
+      {end >= rows.length && move(rows.length)}
     </ul>
   );
+}
+
+/** The time before each row, and after the last, that no row accounts for. Fake timers do not tell when they move. */
+function jumpsOf(rows: readonly Row[], { endMs, startMs }: Report): number[] {
+  let [lastMs, coveredMs] = [startMs, startMs];
+  const jumpTo = (atMs: number) => (atMs < lastMs ? atMs - lastMs : Math.max(0, atMs - coveredMs));
+  const jumps = rows.map(({ event }) => {
+    const jump = jumpTo(event.atMs);
+    const clockMs = (event.kind === 'note' && event.clockMs) || 0;
+    const reachedMs = (event.repeats?.untilMs ?? event.atMs) + clockMs;
+    coveredMs = jump < 0 || clockMs < 0 ? reachedMs : Math.max(coveredMs, reachedMs);
+    lastMs = event.atMs + Math.min(0, clockMs);
+    return jump;
+  });
+  return [...jumps, jumpTo(endMs)];
 }
 
 function Gap({ size, unit }: { readonly size: number; readonly unit: string }) {
@@ -91,6 +117,13 @@ function Calls({ event, ...props }: RowProps & { readonly event: ReportEvent }) 
   const { rows } = rowsOf(calls, isOpen ? () => true : (props.matches ?? isError));
   const total = calls.reduce((sum, { gap = 0 }) => sum + 1 + gap, 0);
   const names = new Set(calls.map(({ words: [name = ''] }) => textOf(name).toUpperCase()));
+  const undeclared = [...new Set(calls.flatMap(({ keys }) => keys))].filter(
+    (key) => !event.keys.includes(key),
+  );
+  const on =
+    undeclared.length === 0
+      ? ''
+      : ` on ${commandText(grouped(undeclared, props.history.shortener))}`;
   return (
     <>
       {calls.some(({ client }) => client === 'script') && (
@@ -105,6 +138,7 @@ function Calls({ event, ...props }: RowProps & { readonly event: ReportEvent }) 
             <Icon name="chevron" />
             <span>
               {counted(total, 'command')}: {[...names].join(', ').slice(0, MAX_LINE)}
+              {on.slice(0, MAX_LINE)}
             </span>
           </button>
         </li>
@@ -125,8 +159,16 @@ interface EventRowProps extends RowProps {
   readonly isCall?: boolean;
 }
 
-function EventRow({ event, isCall, isTabStop, onSelect, report, selected }: EventRowProps) {
-  const cells = useMemo(() => <Cells event={event} />, [event]);
+function EventRow({
+  event,
+  history,
+  isCall,
+  isTabStop,
+  onSelect,
+  report,
+  selected,
+}: EventRowProps) {
+  const cells = useMemo(() => <Cells {...{ event, history, report }} />, [event]);
   return (
     <li class={isCall ? 'call' : ''}>
       <button
@@ -137,30 +179,55 @@ function EventRow({ event, isCall, isTabStop, onSelect, report, selected }: Even
       >
         <span class="time">{!isCall && offsetText(event.atMs - report.startMs)}</span>
         {event.node && <span class="node">{!isCall && event.node}</span>}
-        <span class="who">{event.kind === 'note' ? 'server' : textOf(event.client)}</span>
+        <span class="who">{event.kind === 'note' ? noteOrigin(event) : textOf(event.client)}</span>
         {cells}
       </button>
     </li>
   );
 }
 
-function Cells({ event }: { readonly event: ReportEvent }) {
+function Cells({ event, history, report }: Pick<EventRowProps, 'event' | 'history' | 'report'>) {
+  const repeats = event.repeats && <span class="tag">{repeatsText(event, report.startMs)}</span>;
   if (event.kind === 'note') {
+    const [key] = event.keys;
     return (
-      <span class="note">
-        {event.keys[0] !== undefined && <Bytes of={event.keys[0]} max={80} />} {textOf(event.text)}
+      <span class={`note ${event.clockMs ? 'move' : ''}`}>
+        {key !== undefined && <Bytes of={history.shortener.shorten(key)} max={MAX_LINE} />}{' '}
+        {textOf(event.text)} {repeats}
       </span>
     );
   }
   const reply = replyOf(event).line.slice(0, MAX_LINE);
   if (event.kind === 'message') return <span class="code note message">received {reply}</span>;
   const hasFailed = isError(event) || callsOf(event).some(({ client }) => client === 'EXEC');
+  const miss = history.missOf(event);
+  const expiry = event.hasWritten && !hasFailed && expiryOf(event.words, event.atMs);
+  const similar = miss && history.similarTo(miss.key)?.key;
   return (
     <>
-      <span class="code request">{requestText(event).slice(0, MAX_LINE)}</span>
-      <span class={`code reply ${hasFailed ? 'bad' : ''}`}>
-        {event.fault && <span class="tag fault">{event.fault}</span>} {reply}
+      <span class="code request">
+        {event.db !== 0 && event.keys.length > 0 && (
+          <>
+            <span class="tag">db {event.db}</span>{' '}
+          </>
+        )}
+        {briefRequest(event, history.shortener).slice(0, MAX_LINE)}
       </span>
+      <span class={`code reply ${hasFailed ? 'bad' : ''}`}>
+        {event.fault && <span class="tag fault">{event.fault}</span>}{' '}
+        {miss && !event.isWaiting && <span class="tag miss">miss</span>} {repeats} {reply}{' '}
+        {expiry && <span class="tag">{expiryText(expiry)}</span>}
+        {Boolean(event.waitedMs) && (
+          <span class="tag">after {exactDuration(event.waitedMs ?? 0, 2)}</span>
+        )}
+      </span>
+      {similar && event.client !== 'script' && (
+        <span class="similar">
+          similar {similar.db === CHANNELS ? 'channel' : 'key'}:{' '}
+          <Difference name={similar.name} other={miss.key.name} />
+          {similar.db !== miss.key.db && ` in database ${similar.db}`}
+        </span>
+      )}
     </>
   );
 }

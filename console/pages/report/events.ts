@@ -1,11 +1,46 @@
 /** The events of a report, prepared for the timeline. */
 import { Decoder, Push, ReplyError, type ReplyValue } from '../../../protocol/reply-decoder.js';
-import { count, replyText, size } from '../../data/format.js';
-import type { CommandEvent, MessageEvent } from '../../data/setup.js';
-import { arrayOfBytes, commandText, textOf } from '../../data/text.js';
+import { count, exactDuration, replyText, size } from '../../data/format.js';
+import { runsScript } from '../../data/replies.js';
+import type { CommandEvent, MessageEvent, ReportEvent } from '../../data/setup.js';
+import { characterStart, type KeyShortener, sharedEnds } from '../../data/similar-keys.js';
+import { arrayOfBytes, bytesOfText, commandText, textOf } from '../../data/text.js';
 
 export function requestText({ cutBytes, words }: CommandEvent): string {
   return commandText(words) + (cutBytes > 0 ? ` … and ${size(cutBytes)} more` : '');
+}
+
+const MAX_SCRIPT_BYTES = 16;
+const MIN_GROUPED_KEYS = 3;
+
+/** For one line: long keys keep the parts in which they differ, and a script makes room for its keys. */
+export function briefRequest(event: CommandEvent, shortener: KeyShortener, maxBytes = 200): string {
+  const { cutBytes, keys, words } = event;
+  const cut = (word: string, bytes: number) =>
+    word.length > bytes ? word.slice(0, characterStart(word, bytes)) + bytesOfText('…') : word;
+  const brief = (word: string) =>
+    keys.includes(word) ? shortener.shorten(word) : cut(word, maxBytes);
+  const [name = '', script = ''] = words;
+  const start = [
+    name,
+    cut(script, /^fcall/i.test(name) ? maxBytes : MAX_SCRIPT_BYTES),
+    ...words.slice(2, 3),
+  ];
+  const shown =
+    runsScript(name) && words.length > 1
+      ? [...start, ...grouped(keys, shortener), ...words.slice(3 + keys.length).map(brief)]
+      : words.map(brief);
+  return commandText(shown) + (cutBytes > 0 ? ` … and ${size(cutBytes)} more` : '');
+}
+
+/** Keys with a common prefix, as a shell would write them: `bull:mail:{wait,active,meta}`. */
+export function grouped(keys: readonly string[], shortener: KeyShortener): string[] {
+  const [first = ''] = keys;
+  const shared = Math.min(...keys.map((key) => sharedEnds(first, key).start));
+  const prefix = first.slice(0, first.slice(0, shared).lastIndexOf(':') + 1);
+  if (keys.length < MIN_GROUPED_KEYS || prefix === '')
+    return keys.map((key) => shortener.shorten(key));
+  return [`${prefix}{${keys.map((key) => key.slice(prefix.length)).join()}}`];
 }
 
 export interface ShownReply {
@@ -14,7 +49,9 @@ export interface ShownReply {
   readonly line: string;
 }
 
-export function replyOf({ cutReplyBytes, reply }: CommandEvent | MessageEvent): ShownReply {
+export function replyOf(event: CommandEvent | MessageEvent): ShownReply {
+  if ('isWaiting' in event) return { text: '(waits)', line: '(waits)' };
+  const { cutReplyBytes, reply } = event;
   const values = cutReplyBytes > 0 ? null : valuesIn(reply);
   if (values === null) {
     // Half a reply cannot be decoded, so its lines are shown without the headers of RESP.
@@ -54,4 +91,13 @@ function lineOf(value: ReplyValue | Push): string {
   return `{${[...value].map((pair) => pair.map(lineOf).join(': ')).join(', ')}}`;
 }
 
-export const offsetText = (ms: number) => `${ms < 0 ? '−' : '+'}${count(Math.abs(ms))} ms`;
+/** @param maxParts - As for `exactDuration`. */
+export const offsetText = (ms: number, maxParts = 2): string =>
+  `${ms < 0 ? '−' : '+'}${exactDuration(Math.abs(ms), maxParts)}`;
+
+/** Empty for a row that stands for one event. */
+export function repeatsText({ atMs, repeats }: ReportEvent, startMs: number): string {
+  if (repeats === undefined) return '';
+  const until = repeats.untilMs === atMs ? '' : ` until ${offsetText(repeats.untilMs - startMs)}`;
+  return `${count(repeats.count)} times${until}`;
+}

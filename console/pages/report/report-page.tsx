@@ -1,10 +1,10 @@
 /** The report of a test. */
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Badge, Scroller, Tabs } from '../../components/basics.js';
 import { TopBar } from '../../components/frame.js';
 import { useRoute } from '../../components/hooks.js';
 import { RecordedKeys } from '../../connection/recorded-keys.js';
-import { counted, duration } from '../../data/format.js';
+import { counted, exactDuration } from '../../data/format.js';
 import type { Report } from '../../data/setup.js';
 import { KeysPage } from '../keys/keys-page.js';
 import { linkToEvents } from './rows.js';
@@ -24,17 +24,22 @@ export function ReportPage({ report }: { report: Report }) {
   useEffect(() => {
     document.title = `${title} · valkey-ts`;
   }, []);
-  const commands = events?.filter(({ kind }) => kind === 'command').length;
+  const commands = events
+    ?.filter((event) => event.kind === 'command' && event.waitedMs === undefined)
+    .reduce((sum, { repeats }) => sum + (repeats?.count ?? 1), 0);
   const summary = [
     commands !== undefined && counted(commands, 'command'),
     report.droppedEvents > 0 && `${counted(report.droppedEvents, 'earlier event')} dropped`,
     counted(report.keys.length + report.droppedKeys, 'key'),
     events &&
-      `${duration(Math.abs(endMs - startMs))}${isClockManual ? " on the test's clock" : ''}`,
+      `${exactDuration(Math.abs(endMs - startMs), 2)}${isClockManual ? " on the test's clock" : ''}`,
   ];
   const tab = Object.hasOwn(TABS, wanted) ? wanted : 'timeline';
   const db = Number(dbText) || 0;
   const onlyKey = name === undefined ? null : { db, name, server: owner || undefined };
+  // Once opened, the page of the data stays, with its filter.
+  const keysRoute = useRef<{ db: number; selected: string | undefined } | null>(null);
+  if (tab === 'keys') keysRoute.current = { db, selected: name };
   return (
     <>
       <TopBar tabs={<Tabs label="Pages" tabs={TABS} current={tab} />} />
@@ -61,12 +66,16 @@ export function ReportPage({ report }: { report: Report }) {
           </Scroller>
         )}
       </section>
-      {tab === 'keys' ? (
-        <KeysPage key={server} db={db} selected={name} source={keys} />
-      ) : (
-        <main class="fill">
-          <Timeline report={report} onlyKey={onlyKey} onServer={setServer} />
-        </main>
+      <Timeline
+        isHidden={tab === 'keys'}
+        report={report}
+        onlyKey={tab === 'keys' ? null : onlyKey}
+        onServer={setServer}
+      />
+      {keysRoute.current && (
+        <div class="kept" hidden={tab !== 'keys'}>
+          <KeysPage key={server} {...keysRoute.current} source={keys} />
+        </div>
       )}
     </>
   );

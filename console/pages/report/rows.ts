@@ -1,6 +1,6 @@
 /** Which events the timeline shows, and the addresses that select them. */
 import { linkTo } from '../../components/hooks.js';
-import type { CommandEvent, ErrorGroup, Report, ReportEvent } from '../../data/setup.js';
+import type { CommandEvent, ErrorGroup, NoteEvent, Report, ReportEvent } from '../../data/setup.js';
 import { textOf } from '../../data/text.js';
 import { offsetText, replyOf, requestText } from './events.js';
 
@@ -20,6 +20,8 @@ export const withCalls = (event: ReportEvent): ReportEvent[] => [event, ...calls
 
 export const isError = (event: ReportEvent): boolean =>
   event.kind === 'command' && (event.error !== undefined || event.reply.startsWith('-'));
+
+export const noteOrigin = ({ clockMs }: NoteEvent): string => (clockMs ? 'test' : 'server');
 
 /** The events that have an error of this group. */
 export function occurrencesOf({ errors, events }: Report, group: ErrorGroup): ReportEvent[] {
@@ -44,14 +46,14 @@ export function touches(event: ReportEvent, { db, name, server }: KeyName): bool
 /** Compares as the browser shows text: a run of white space is one blank. */
 export const normalized = (text: string): string => text.toLowerCase().replace(/\s+/g, ' ');
 
-/** The row as it is shown, and then its request and reply without quotes and escapes. */
+/** The row without abbreviations, and then its request and reply without quotes and escapes. */
 export function searchTextOf(event: ReportEvent, { startMs }: Report): string {
   return normalized([offsetText(event.atMs - startMs), event.node, ...partsOf(event)].join(' '));
 }
 
 function partsOf(event: ReportEvent): string[] {
   const plain = (parts: readonly string[]) => textOf(parts.join(' '), true);
-  if (event.kind === 'note') return ['server', plain([...event.keys, event.text])];
+  if (event.kind === 'note') return [noteOrigin(event), plain([...event.keys, event.text])];
   const { line, text } = replyOf(event);
   if (event.kind === 'message')
     return [textOf(event.client), 'received', line, plain([event.reply])];

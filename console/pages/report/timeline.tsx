@@ -1,11 +1,14 @@
-/** The first screen of a report: its errors above what happened, beside the command's output or the details of one event. */
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+/** The first screen of a report: its possible causes and errors above what happened, beside the details of one event. */
+import { useMemo, useState } from 'preact/hooks';
 import { Bytes, Empty, Scroller } from '../../components/basics.js';
 import { linkTo } from '../../components/hooks.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
+import { ClueList } from './clue-list.js';
+import { type Clue, cluesOf } from './clues.js';
 import { Details } from './details.js';
 import { Errors } from './errors.js';
 import { EventList } from './event-list.js';
+import { KeyHistory } from './key-history.js';
 import {
   type KeyName,
   linkToEvents,
@@ -20,17 +23,34 @@ interface TimelineProps {
   readonly report: Report;
   /** Limits the events to those of a key. */
   readonly onlyKey: KeyName | null;
+  /** While another page is shown, it only keeps its state. */
+  readonly isHidden: boolean;
   /** Called with the server of the selected event, to whose data its links lead. */
   readonly onServer: (server: string | undefined) => void;
 }
 
-export function Timeline({ onlyKey, onServer, report }: TimelineProps) {
+/** All events, and those of each key, have their own. So going back restores it. */
+interface View {
+  readonly text: string;
+  readonly selected: ReportEvent | undefined;
+  readonly hasDetail: boolean;
+}
+
+const ALL = linkTo('timeline');
+
+export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps) {
   const events = report.events ?? [];
-  const [text, setText] = useState('');
-  const [selected, setSelected] = useState(() => openingEvent(report));
-  const [hasDetail, setHasDetail] = useState(false);
+  const history = useMemo(() => new KeyHistory(report), []);
+  const clues = useMemo(() => (report.failure === null ? [] : cluesOf(history, report.endMs)), []);
+  const [views, setViews] = useState<Readonly<Record<string, View>>>(() => ({
+    [ALL]: { text: '', selected: openingEvent(report, clues), hasDetail: false },
+  }));
   const [jumps, setJumps] = useState(0);
-  const keyLink = onlyKey && linkToEvents(onlyKey);
+  const keyLink = onlyKey ? linkToEvents(onlyKey) : ALL;
+  const view = views[keyLink] ?? { text: '', selected: views[ALL]?.selected, hasDetail: false };
+  const { hasDetail, selected, text } = view;
+  const change = (changes: Partial<View>, link = keyLink) =>
+    setViews({ ...views, [link]: { ...view, ...changes } });
   const searchTexts = useMemo(() => new Map<ReportEvent, string>(), []);
   const contains = (event: ReportEvent, wanted: string) => {
     if (!searchTexts.has(event)) searchTexts.set(event, searchTextOf(event, report));
@@ -42,65 +62,63 @@ export function Timeline({ onlyKey, onServer, report }: TimelineProps) {
       (onlyKey === null || touches(event, onlyKey)) && (wanted === '' || contains(event, wanted));
     return { matches: onlyKey || wanted ? test : null, ...rowsOf(events, test) };
   }, [text, keyLink]);
-  useLayoutEffect(() => {
-    if (onlyKey === null) return;
-    setText('');
-    setHasDetail(false);
-  }, [keyLink]);
-  const showAll = () => location.assign(linkTo('timeline'));
-  const onSelect = (event: ReportEvent) => {
-    setSelected(event);
-    setHasDetail(true);
-  };
+  const showAll = () => location.assign(ALL);
+  const onSelect = (event: ReportEvent) => change({ selected: event, hasDetail: true });
   const onReveal = (event: ReportEvent) => {
     if (onlyKey !== null) showAll();
-    setText('');
     setJumps(jumps + 1);
-    onSelect(event);
+    change({ text: '', selected: event, hasDetail: true }, ALL);
   };
-  const onBack = () => setHasDetail(false);
+  const onBack = () => change({ hasDetail: false });
+  if (isHidden) return null;
   return (
-    <div class={`split timeline ${hasDetail ? 'has-detail' : ''}`}>
-      <div class="list">
-        <Errors report={report} onReveal={onReveal} />
-        <div class="filters">
-          <input
-            type="search"
-            aria-label="Filter events"
-            placeholder="Filter by command, key, client, node or reply"
-            value={text}
-            onInput={({ currentTarget }) => setText(currentTarget.value)}
-          />
-          {onlyKey !== null && (
-            <button type="button" onClick={showAll}>
-              Only <Bytes of={onlyKey.name} max={30} />: show all
-            </button>
+    <main class="fill">
+      {' '}
+      <div class={`split timeline ${hasDetail ? 'has-detail' : ''}`}>
+        <div class="list">
+          <ClueList {...{ clues, history, onReveal }} />
+          <Errors report={report} onReveal={onReveal} />
+          <div class="filters">
+            <input
+              type="search"
+              aria-label="Filter events"
+              placeholder="Filter by command, key, client, node or reply"
+              value={text}
+              onInput={({ currentTarget }) => change({ text: currentTarget.value })}
+            />
+            {onlyKey !== null && (
+              <button type="button" onClick={showAll}>
+                Only <Bytes of={onlyKey.name} max={30} />: show all
+              </button>
+            )}
+          </div>
+          {report.events === null && (
+            <Empty title="Commands were not recorded">
+              Start the server with recordCommands: true.
+            </Empty>
+          )}
+          {report.events && found.rows.length === 0 && (
+            <Empty title={events.length > 0 ? 'Nothing matches' : 'No command was run'} />
+          )}
+          {found.rows.length > 0 && (
+            <EventList
+              key={`${jumps} ${keyLink} ${text}`}
+              {...{ history, matches, onSelect, report, selected, ...found }}
+            />
           )}
         </div>
-        {report.events === null && (
-          <Empty title="Commands were not recorded">
-            Start the server with recordCommands: true.
-          </Empty>
-        )}
-        {report.events && found.rows.length === 0 && (
-          <Empty title={events.length > 0 ? 'Nothing matches' : 'No command was run'} />
-        )}
-        {found.rows.length > 0 && (
-          <EventList
-            key={`${jumps} ${keyLink} ${text}`}
-            {...{ matches, onSelect, report, selected, ...found }}
-          />
-        )}
+        <Scroller label="Selected event" class="detail">
+          {selected && <Details event={selected} {...{ onBack, onReveal, onServer, report }} />}
+        </Scroller>
       </div>
-      <Scroller label="Selected event" class="detail">
-        {selected && <Details event={selected} {...{ onBack, onReveal, onServer, report }} />}
-      </Scroller>
-    </div>
+    </main>
   );
 }
 
-function openingEvent(report: Report): ReportEvent | undefined {
+function openingEvent(report: Report, [clue]: readonly Clue[]): ReportEvent | undefined {
   const group = report.errors.find(({ isRoutine }) => !isRoutine);
   const firstError = group && occurrencesOf(report, group)[0];
-  return firstError ?? report.events?.findLast(({ kind }) => kind === 'command');
+  const commands = report.events?.filter(({ kind }) => kind === 'command') ?? [];
+  const last = commands.findLast(({ keys }) => keys.length > 0) ?? commands.at(-1);
+  return firstError ?? clue?.use.event ?? last;
 }
