@@ -119,7 +119,7 @@ t.test('a report opens from its file, without a network', WITH_BROWSER, async (t
   await shows(page, '.verdict', /^failed a login ends 5 commands · 2 keys .* expected null$/);
   t.match(
     await textIn(page, '.events'),
-    /^\+0 ms test SET .* OK .*WRONGTYPE.* job 0 job 1 .* clock \+9,000 ms \+9,000 ms test GET session "<b>open<\/b>"$/,
+    /^\+0 ms test SET .* OK .*WRONGTYPE.* job 0 job 1 .* clock advances by 9 s \+9 s test GET session "<b>open<\/b>"$/,
   );
   t.match(await textIn(page, '.detail'), /session string expires in 1 s/);
   await press(page, 'Show its 3 events');

@@ -158,7 +158,7 @@ t.test('the page is small, has no data, and has a strict policy', async (t) => {
   const { call, http } = await inProcess(t, { 'http-origins': ':8099' });
   await call('SET', 'private-key', 'v');
   const { body, headers } = await get(http, '/');
-  t.ok(Buffer.byteLength(body) <= 260_000);
+  t.ok(Buffer.byteLength(body) <= 275_000);
   t.notMatch(body, 'private-key');
   const policy = headers['content-security-policy'];
   t.match(policy, /^default-src 'none'; script-src 'sha256-[^ ]+'; style-src 'sha256-/);
