@@ -5,7 +5,13 @@ import { byteString } from '../../../protocol/bytes/bytes.js';
 const ESCAPE =
   /%(?:25)?[\da-f]{2}|\\(?:ud[89ab][\da-f]{2}\\{1,4}u[\da-f]{4}|u[\da-f]{4}|x[\da-f]{2}|[0-3][0-7]{2}|[nrt])|&(?:#x[\da-f]{2}|#\d\d|amp|lt|gt|quot|apos);/iy;
 const NAMED: Record<string, string> = { n: '\n', r: '\r', t: '\t', amp: '&', lt: '<', gt: '>' };
-const [QUOTE, PERCENT, AMPERSAND, APOSTROPHE, PLUS, BACKSLASH, SPACE] = Buffer.from(`"%&'+\\ `);
+const QUOTE = 0x22;
+const PERCENT = 0x25;
+const AMPERSAND = 0x26;
+const APOSTROPHE = 0x27;
+const PLUS = 0x2b;
+const BACKSLASH = 0x5c;
+const SPACE = 0x20;
 
 /**
  * Quotes and backslashes are dropped, because a shell has many ways to write them.
@@ -14,29 +20,43 @@ const [QUOTE, PERCENT, AMPERSAND, APOSTROPHE, PLUS, BACKSLASH, SPACE] = Buffer.f
  */
 export function unescaped(text: string, origins?: Int32Array): string {
   if (!/["%&'+\\]/.test(text)) return text;
-  const plain = Buffer.allocUnsafe(text.length);
+  // The result is never longer than what has been read, so it is written in place.
+  const bytes = Buffer.from(text, 'latin1');
   let length = 0;
-  const add = (code: number, start: number, end: number) => {
-    if (code === QUOTE || code === APOSTROPHE || code === BACKSLASH) return;
-    if (origins !== undefined) {
-      origins[2 * length] = start;
-      origins[2 * length + 1] = end;
-    }
-    plain[length++] = code === PLUS ? (SPACE as number) : code;
-  };
   let backslashes = 0;
-  for (let at = 0; at < text.length; ) {
-    const code = text.charCodeAt(at);
+  for (let at = 0; at < bytes.length; ) {
+    const code = bytes[at] as number;
     const end = endOfEscape(text, at, code);
-    if (end < 0) add(code, at, ++at);
-    else {
-      const bytes = decode(text.slice(at, end));
-      for (let i = 0; i < bytes.length; i++) add(bytes.charCodeAt(i), at - backslashes, end);
-      at = end;
+    if (end < 0) {
+      length = add(bytes, length, code, origins, at, ++at);
+      backslashes = code === BACKSLASH ? backslashes + 1 : 0;
+      continue;
     }
-    backslashes = end < 0 && code === BACKSLASH ? backslashes + 1 : 0;
+    const decoded = decode(text.slice(at, end));
+    for (let i = 0; i < decoded.length; i++)
+      length = add(bytes, length, decoded.charCodeAt(i), origins, at - backslashes, end);
+    at = end;
+    backslashes = 0;
   }
-  return plain.toString('latin1', 0, length);
+  return bytes.toString('latin1', 0, length);
+}
+
+/** @returns The new length. */
+function add(
+  bytes: Uint8Array,
+  length: number,
+  code: number,
+  origins: Int32Array | undefined,
+  start: number,
+  end: number,
+): number {
+  if (code === QUOTE || code === APOSTROPHE || code === BACKSLASH) return length;
+  if (origins !== undefined) {
+    origins[2 * length] = start;
+    origins[2 * length + 1] = end;
+  }
+  bytes[length] = code === PLUS ? SPACE : code;
+  return length + 1;
 }
 
 /** -1 if none starts at `at`. */

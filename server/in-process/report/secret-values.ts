@@ -49,7 +49,8 @@ const USER_INFO =
 /** Saves the work of `isSecret` for most parameters of a URL. */
 const MAY_BE_SECRET =
   /pass|secret|pw|pin|token|cred|auth|pat|salt|pepper|key|jwt|cookie|private|webhook|dsn|sig/i;
-const SETTING_NAME = /(?<![\w.-])([\w.-]{1,100})=/g;
+/** It starts at the `=`, so that other text is skipped quickly. */
+const SETTING_NAME = /=(?<=(?<![\w.-])([\w.-]{1,100})=)/g;
 /** In quotes or braces, between semicolons, or up to a space or the next setting. */
 const SETTING_VALUE =
   /"([^"\n]{1,4000})"|'([^'\n]{1,4000})'|\{([^}\n]{1,4000})\}|(?<=; ?\w+=)([^;\n]{1,200})(?=;)|((?:Bearer |Basic )?(?:[^\s&;,?"'<>\\]|\?(?![\w.-]+=)|[&,](?=[\w!-/])(?![\w.-]+=)){1,4000})/dy;
@@ -69,9 +70,14 @@ export function secretsInText(text: string, isSettings: boolean): Span[] {
   }
   let end = 0;
   for (const { 1: name = '', index } of text.includes('=') ? text.matchAll(SETTING_NAME) : []) {
-    if (!isSettings && !/[?&;]/.test(text[index - 1] ?? '') && !/password$/i.test(name)) continue;
+    if (
+      !isSettings &&
+      !/[?&;]/.test(text[index - name.length - 1] ?? '') &&
+      !/password$/i.test(name)
+    )
+      continue;
     if (index < end || !MAY_BE_SECRET.test(name)) continue;
-    SETTING_VALUE.lastIndex = index + name.length + 1;
+    SETTING_VALUE.lastIndex = index + 1;
     const span = SETTING_VALUE.exec(text)?.indices?.slice(1).find(Boolean);
     if (!span || !isSecret(name, text.slice(...span))) continue;
     spans.push(span);

@@ -3,7 +3,7 @@ import type { Span } from './secret-values.js';
 
 const MIN_TOKEN_BYTES = 16;
 /** The alphabets of base64, hex and password generators. `:`, `.` and `=` separate the parts of keys and settings. */
-const CANDIDATE = /[\w+/!#$^&*@~-]{16,}/g;
+const CANDIDATE = /[\w+/!#$^&*@~-]{16}[\w+/!#$^&*@~-]*/g;
 /** Hex has few letters, so its pairs alone would often pass. */
 const HEX = /(?<![\da-z])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{12}/i;
 const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/i;

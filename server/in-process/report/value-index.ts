@@ -5,7 +5,7 @@ export const RUN_BYTES = 12;
 /** A shorter value matches only as a whole word. */
 const MIN_EMBEDDED_BYTES = 6;
 
-const FILTER_BITS = 20;
+const FILTER_BITS = 18;
 const FACTOR = 0x01000193;
 /** What the byte that leaves a run has been multiplied by. */
 const LEAVING = Array.from({ length: RUN_BYTES }).reduce<number>((n) => Math.imul(n, FACTOR), 1);
@@ -29,8 +29,9 @@ export class ValueIndex {
       const pair = (value.charCodeAt(0) << 8) | value.charCodeAt(1);
       lengths[pair] = (lengths[pair] as number) | (1 << value.length);
     }
+    const bytes = Buffer.from(value, 'latin1');
     for (let [end, hash] = [1, 0]; end <= value.length; end++) {
-      hash = roll(hash, value, end);
+      hash = roll(hash, bytes, end);
       const run = end < RUN_BYTES ? '' : value.slice(end - RUN_BYTES, end);
       // Indentation is in any text.
       if (/^[ \t\r\n]*$/.test(run) || origins.has(run)) continue;
@@ -43,10 +44,12 @@ export class ValueIndex {
   find(text: string, hasWords: boolean): Match[] {
     const { hasHash, lengths, origins } = this;
     const matches: Match[] = [];
-    let [hash, pair] = [0, 0];
+    const bytes = Buffer.from(text, 'latin1');
+    let hash = 0;
+    let pair = 0;
     let run: Match | undefined;
-    for (let end = 1; end <= text.length; end++) {
-      hash = roll(hash, text, end);
+    for (let end = 1; end <= bytes.length; end++) {
+      hash = roll(hash, bytes, end);
       if (hasHash[slotOf(hash)] === 1 && end >= RUN_BYTES) {
         const origin = origins.get(text.slice(end - RUN_BYTES, end));
         if (origin !== undefined && run?.[1] === end - 1) run[1] = end;
@@ -55,7 +58,7 @@ export class ValueIndex {
           matches.push(run);
         }
       }
-      pair = ((pair << 8) | text.charCodeAt(end - 1)) & 0xffff;
+      pair = ((pair << 8) | (bytes[end - 1] as number)) & 0xffff;
       const wanted = lengths[pair] as number;
       for (let length = 2; wanted >> length !== 0 && end > 1; length++) {
         const start = end - 2;
@@ -72,9 +75,9 @@ export class ValueIndex {
 }
 
 /** The hash of the run before `end`, from that of the run before `end - 1`. */
-function roll(hash: number, text: string, end: number): number {
-  const leaving = end > RUN_BYTES ? Math.imul(text.charCodeAt(end - RUN_BYTES - 1), LEAVING) : 0;
-  return (Math.imul(hash, FACTOR) + text.charCodeAt(end - 1) - leaving) | 0;
+function roll(hash: number, bytes: Uint8Array, end: number): number {
+  const leaving = end > RUN_BYTES ? Math.imul(bytes[end - RUN_BYTES - 1] as number, LEAVING) : 0;
+  return (Math.imul(hash, FACTOR) + (bytes[end - 1] as number) - leaving) | 0;
 }
 
 const slotOf = (hash: number): number => Math.imul(hash, 0x9e3779b1) >>> (32 - FILTER_BITS);
