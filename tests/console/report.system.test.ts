@@ -21,10 +21,14 @@ t.test('vitest', { skip: WITH_BROWSER.skip || FULL_RUN_ONLY.skip || offline() },
   const installed = lockedProject(t, 'runners', pack(t));
   const page = await firstScreen(t, ['npx', 'vitest', 'run', 'shop'], installed);
   await shows(page, '.errors', /^1 error reply 1 × LPUSH views:ada in EXEC WRONGTYPE/);
-  await shows(page, '.events', /incr views:ada 1 .*WRONGTYPE.* 2,0\d\d events not kept/);
-  await press(page, /^lost expiry/);
-  await press(page, /^Show its/);
-  await shows(page, '.events', /not kept .*open EX 60 OK .*renewed OK .*ttl session:ada -1$/);
+  await shows(page, '.events', /incr views:ada 1 .*WRONGTYPE.*type views:ada string$/);
+  t.strictSame(await findings(page), []);
+  await page.goto(page.url().replace('views-are-listed', 'a-session-expires'));
+  await shows(
+    page,
+    '.events',
+    /^[^a-z]*m?s client \d+ set session:ada open EX 60 OK .*renewed OK .*ttl session:ada -1$/,
+  );
   t.strictSame(await findings(page), []);
 });
 

@@ -54,7 +54,7 @@ function partOf(all: Observed, { isOthers = () => false, startMs }: TestWindow):
     countErrors(one, errors, false);
     shown.set(one, { ...(isForeign(one) ? ofAnotherWorker(one) : one), index: count++ });
   }
-  const first = [...shown.keys()].find(({ order }) => order >= startMs);
+  const [first] = shown.keys();
   return {
     events: { byImportance: ranked.flatMap((one) => shown.get(one) ?? []), count },
     errors,

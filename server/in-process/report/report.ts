@@ -19,16 +19,16 @@ export interface ReportOptions {
   readonly error?: unknown;
 }
 
-/** A path, or a function that makes one from the title without its secrets. @internal */
-export type ReportPath = string | ((title: string) => string);
+/** A path, or a function that makes one from the title without its secrets. */
+type ReportPath = string | ((title: string) => string);
 
 /** Returns the absolute path. @internal */
 export function writeReport(
-  path: ReportPath,
+  path: string,
   servers: readonly Reported[],
   options: ReportOptions,
 ): string {
-  if (typeof path !== 'function') check('write a report', 'the path', A_STRING, path);
+  check('write a report', 'the path', A_STRING, path);
   checkOptions('write a report', options, {
     title: A_STRING,
     error: { what: 'anything', fits: () => true },
