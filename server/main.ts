@@ -8,7 +8,7 @@ import { isSendingBack, sendSocketsBack } from './io-threads/send-back.js';
 import { readLaunch } from './program/launch.js';
 import { setProcessName } from './program/process-name.js';
 import { keepPipesBlocking } from './program/standard-streams.js';
-import { cliArguments, hasShards, isExec, isSwitch, withHelpSwitch } from './program/switches.js';
+import { cliArguments, hasShards, isSwitch, runnerOf, withHelpSwitch } from './program/switches.js';
 import { setServingFlags } from './program/v8-flags.js';
 
 keepPipesBlocking();
@@ -44,7 +44,8 @@ async function main(given: readonly string[]): Promise<void> {
     process.stderr.write(`${unsupported}\n`);
     process.exit(1);
   }
-  if (isExec(args)) return (await import('./program/exec/exec.js')).exec(args.slice(1));
+  const runner = runnerOf(args);
+  if (runner) return (await import('./program/exec/exec.js')).exec(runner, args.slice(1));
   const launch = await readLaunch();
   const outcome = hasShards(args)
     ? 'shards'

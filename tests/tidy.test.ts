@@ -184,7 +184,7 @@ const PROGRAMS: Layer[] = [
   'server/program/switches.ts server/program/advice.ts server/program/standard-streams.ts',
   ['server/program/check', '`--check-rdb` and `--check-aof`'],
   ['server/program/cli', '`valkey-ts cli`'],
-  ['server/program/exec', '`valkey-ts exec`'],
+  ['server/program/exec', '`valkey-ts exec` and `up`'],
   ['server/program/init', '`valkey-ts init`'],
   [
     'server/program',
@@ -496,6 +496,7 @@ const FILE_USERS = {
   'the client, and the files of a project': [
     'server/program/cli/',
     'server/program/init/',
+    'server/project/development.ts',
     'server/project/env-files.ts',
     'server/project/env-paths.ts',
     'server/project/small-files.ts',

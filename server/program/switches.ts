@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 
 const SWITCHES = ['-v', '--version', '-h', '--help', '--licenses', '--check-system'];
 
-export const SUBCOMMANDS = ['cli', 'exec', 'init'];
+export const SUBCOMMANDS = ['cli', 'exec', 'init', 'up'];
 
 /** Rewrites `help`, `help exec` and `--help exec`. A configuration file with one of those names comes first. */
 export function withHelpSwitch(program: string, args: readonly string[]): readonly string[] {
@@ -30,10 +30,11 @@ export function isSwitch(args: readonly string[]): boolean {
   );
 }
 
-/** Whether the arguments are those of `valkey-ts exec`. Without `--`, a configuration file of that name comes first. */
-export function isExec(args: readonly string[]): boolean {
-  if (args[0] !== 'exec') return false;
-  return args.includes('--') || !isConfigFile('exec');
+/** Which of `valkey-ts exec` and `up` the arguments are for. Without `--`, a configuration file of that name comes first. */
+export function runnerOf(args: readonly string[]): 'exec' | 'up' | undefined {
+  const [name] = args;
+  if (name !== 'exec' && name !== 'up') return undefined;
+  return args.includes('--') || !isConfigFile(name) ? name : undefined;
 }
 
 /** Whether the arguments are those of `valkey-ts init`. A configuration file of that name comes first. */
@@ -66,6 +67,6 @@ export function checkedFormat(program: string, args: readonly string[]): 'rdb' |
 /** Whether the arguments alone ask for a whole cluster, so that no server need be loaded to find that out. */
 export function hasShards(args: readonly string[]): boolean {
   return (
-    !isExec(args) && !isInit(args) && args.includes('--shards') && !args.includes('--shard-node')
+    !runnerOf(args) && !isInit(args) && args.includes('--shards') && !args.includes('--shard-node')
   );
 }

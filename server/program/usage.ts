@@ -33,7 +33,10 @@ Run a cluster on this machine (also valid in the configuration file):
 
 Run a command, such as a test suite, with a temporary server (see docs/exec.md):
   exec [server options] -- command [argument ...]
-  init [file]   configure exec from a Compose file or a GitHub workflow (see docs/init.md)
+
+Run the project's development servers, which keep their data (see docs/up.md):
+  up [server options] [-- command [argument ...]]
+  init [file]   configure up and exec from a Compose file or a GitHub workflow (see docs/init.md)
 
 Send commands to any Valkey or Redis (see docs/cli.md):
   cli [options] [command [argument ...]]

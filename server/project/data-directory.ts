@@ -4,6 +4,7 @@ import { fileErrorText } from '../../persistence/strerror.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { codeOf } from '../../protocol/thrown.js';
 import { DATA_NAMES } from '../config/file-path.js';
+import { isOfUp } from './development.js';
 
 /** What a server or a cluster stores in `dir` by default. */
 const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0)$/;
@@ -13,7 +14,7 @@ const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0)$/;
  *
  * @param config - The parameters of a server, which are changed in place.
  * @param otherNames - The values of `DATA_NAMES` on the command line.
- * @returns A warning if the data under the working directory is used.
+ * @returns A warning if the data under the working directory is used, or if `dir` is that of `up`, which no test may use.
  */
 export function anchorDir(
   config: Record<string, unknown>,
@@ -28,7 +29,12 @@ export function anchorDir(
   const here = resolve(dir);
   const names = [...otherNames, ...DATA_NAMES.map((name) => config[keyOf(name)])];
   const staysHere = here !== atFile && hasData(here, names);
-  config[keyOf('dir')] = staysHere ? here : atFile;
+  const used = staysHere ? here : atFile;
+  if (isOfUp(used)) {
+    delete config[keyOf('dir')];
+    return `${used} has the data of valkey-ts up, so the dir of ${file} is not used. Remove it there`;
+  }
+  config[keyOf('dir')] = used;
   if (!staysHere) return undefined;
   return `${here} has data, so it is used instead of ${atFile}, the dir of ${file}. Move that data to use one directory everywhere`;
 }

@@ -31,6 +31,8 @@ export interface Routes {
   readonly reportsTests?: boolean | undefined;
   /** Then: the ancestor that runs tests, whose reports get the commands of this process. */
   readonly reportedWorker?: string | undefined;
+  /** Whether they lead to the development servers of `valkey-ts up`, which a test run must not take for its own. */
+  readonly isOfUp?: boolean | undefined;
   /** With `--programs`: a server that the command starts at a routed address takes that address over. */
   readonly hasPrograms?: boolean | undefined;
   /** With `--listen`: the addresses that reach the server without redirection, by `addressKey`. */

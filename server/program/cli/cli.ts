@@ -17,6 +17,7 @@ import { CliSession } from './session.js';
 
 /** What a shell reports for a program that SIGPIPE has ended. */
 const BROKEN_PIPE_CODE = 141;
+const ADDRESS_FLAGS = ['-h', '-p', '-s'];
 
 /** Runs the client, and exits. */
 export async function cli(args: readonly string[]): Promise<void> {
@@ -26,11 +27,20 @@ export async function cli(args: readonly string[]): Promise<void> {
     process.exit(1);
   });
   try {
-    process.exit(await run(readOptions(args)));
+    process.exit(await run(await withDefaults(readOptions(args))));
   } catch (error) {
     await printError((error as Error).message);
     process.exit(1);
   }
+}
+
+/** Under the names `valkey-cli` and `redis-cli`, it ignores the project file as they do. */
+async function withDefaults(options: CliOptions): Promise<CliOptions> {
+  const needsNone = [...ADDRESS_FLAGS, '--cluster', '--help', '--version'].some(
+    (flag) => flag in options.flags,
+  );
+  if (needsNone || isClientName(PROGRAM_NAME)) return options;
+  return (await import('./project-server.js')).withProjectServer(options);
 }
 
 /** @returns The exit code. */
@@ -71,7 +81,7 @@ async function addressOf({ flags }: CliOptions): Promise<Address> {
   if (runNamedIn(process.env.NODE_OPTIONS) === undefined) return address;
   // Under `exec`. Bun and Deno have not loaded the preload yet.
   const { outside } = (await import('../../redirect/preload.js')).addressGuard;
-  const isDefault = !['-h', '-p', '-s'].some((flag) => flag in flags);
+  const isDefault = !ADDRESS_FLAGS.some((flag) => flag in flags);
   return (isDefault && outside?.substituteFor(address)) || address;
 }
 

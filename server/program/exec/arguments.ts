@@ -1,6 +1,6 @@
-/** Reads the arguments of `valkey-ts exec`: the settings of the standalone server, then `--` and a command. */
+/** Reads the arguments of `valkey-ts exec` and `up`: the settings of the standalone server, then `--` and a command. */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { Config } from '../../config/config.js';
 import {
@@ -15,7 +15,9 @@ import { optionChecker } from '../advice.js';
 import { splitArguments } from './split-arguments.js';
 
 export interface ExecArguments extends LoadedConfiguration {
-  readonly command: readonly [string, ...string[]];
+  readonly isUp: boolean;
+  /** Only `up` needs none. */
+  readonly command: readonly [string, ...string[]] | null;
   /** Has the values of `parameters`, and the settings of modules. */
   readonly config: Config;
   /** Whether `dir` is on the command line, and not only in a configuration file. */
@@ -28,9 +30,7 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly programs: boolean | undefined;
 }
 
-const USAGE = 'Usage: valkey-ts exec [server options] -- command [argument ...]';
-
-const HELP = `
+const EXEC_HELP = `
 All settings of the server work here too, such as --emulate redis@7.0, --bundle,
 --requirepass or --shards 3. They override valkey-ts.config.json.
 
@@ -40,36 +40,51 @@ server too. Node processes reach it at localhost:6379, and their requests to
 other servers are rejected. With --listen, clients in any language reach it
 there. The command does not start beside another server. See docs/exec.md.
 
-With VALKEY_TS_REPORT=directory, a failed run writes an HTML report there.
+With VALKEY_TS_REPORT=directory, each failed test leaves an HTML report there.
 
 Examples:
   valkey-ts exec -- npm test
   valkey-ts exec --listen --emulate redis@7.0 -- pytest
-  valkey-ts exec --dir .valkey -- npm run dev
 `;
+
+const UP_HELP = `
+Serves the servers of valkey-ts.config.json, or one at localhost:6379. Every write
+is kept, and tests do not see it. All settings of the server work here too, such
+as --bundle or --requirepass. A command gets what it would from exec. See docs/up.md.
+
+Examples:
+  valkey-ts up
+  valkey-ts up --http-port 8080 -- npm run dev
+`;
+
+const SUBCOMMANDS = {
+  exec: {
+    usage: '[server options] -- command [argument ...]',
+    description: 'Starts a server, runs the command, and exits with its exit code.',
+    dir: 'keep the data in this directory between runs (default: keep nothing)',
+    port: 'TCP port on 127.0.0.1 (default: a free one)',
+    help: EXEC_HELP,
+  },
+  up: {
+    usage: '[server options] [-- command [argument ...]]',
+    description: "Runs the project's development servers until Ctrl+C, or until the command exits.",
+    dir: 'keep the data in this directory (default: .valkey, beside the project file)',
+    port: "TCP port on 127.0.0.1 (default: the project's, or 6379)",
+    help: UP_HELP,
+  },
+};
+const LOSES_WRITES = /^(appendonly "?no|appendfsync "?no)\b/im;
+
+export type Subcommand = keyof typeof SUBCOMMANDS;
 
 /**
  * Exits after `--help`, or if the command is missing.
  *
  * @throws {Error} When a setting is invalid.
  */
-export function readArguments(args: readonly string[]): ExecArguments {
-  const program: Command = new Command('valkey-ts exec')
-    .usage('[server options] -- command [argument ...]')
-    .description('Starts a server, runs the command, and exits with its exit code.')
-    .option('--dir <path>', 'keep the data in this directory between runs (default: keep nothing)')
-    .option('--port <number>', 'TCP port on 127.0.0.1 (default: a free one)')
-    .option('--listen', 'open real sockets at the served addresses (default: localhost:6379)')
-    .option('--no-listen', 'start beside a real server, because all clients run in Node')
-    .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to the end of PATH')
-    .option('--no-programs', 'override "programs" in valkey-ts.config.json')
-    .option('--isolate', 'give each Node test worker its own copy of the server')
-    .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
-    .helpOption('-h, --help', 'print this help and exit')
-    .addHelpText('after', HELP)
-    .showHelpAfterError(USAGE)
-    .allowUnknownOption()
-    .allowExcessArguments();
+export function readArguments(name: Subcommand, args: readonly string[]): ExecArguments {
+  const isUp = name === 'up';
+  const program: Command = programFor(name);
   const {
     command: [file, ...rest],
     options,
@@ -83,31 +98,64 @@ export function readArguments(args: readonly string[]): ExecArguments {
     programs?: boolean;
     strict?: true;
   }>();
-  const reject = (what: string) => program.error(`error: exec does not support ${what}`);
+  const reject = (what: string) => program.error(`error: ${name} does not support ${what}`);
+  if (isUp && listen === false) reject('--no-listen');
+  if (isUp && isolate) reject('--isolate');
   if (program.args.includes('--sentinel'))
     reject('--sentinel. Give a server the key "sentinel" in valkey-ts.config.json');
   if (program.args.at(0) === '-' || program.args.at(-1) === '-')
     reject('settings on standard input');
-  if (dir && file) makeDirectory(dir);
+  const canRun = isUp || Boolean(file);
+  if (dir && canRun) makeDirectory(dir);
   const settings = [
     ...program.args,
-    ...(dir === undefined || !file ? [] : ['--dir', dir]),
+    ...(dir === undefined || !canRun ? [] : ['--dir', dir]),
     ...(port === undefined ? [] : ['--port', port]),
   ];
   const config = new Config();
   const loaded = loadSettings(program, config, settings);
-  if (!file) program.error("error: missing the command to run, which must follow '--'");
+  if (!canRun) program.error("error: missing the command to run, which must follow '--'");
   if (loaded.shardLines.join !== undefined) reject('--join');
+  const [loss] = (isUp && LOSES_WRITES.exec(loaded.lines)) || [];
+  if (loss)
+    reject(`--${loss.replace('"', '')}, because it always keeps its data. Use exec --listen`);
   return {
     ...loaded,
-    command: [file, ...rest],
+    isUp,
+    command: file ? [file, ...rest] : null,
     config,
     hasDir: /^dir /im.test(loaded.lines),
     failsOnRejections: Boolean(strict),
     isolates: Boolean(isolate),
-    listen,
+    listen: isUp || listen,
     programs,
   };
+}
+
+function programFor(name: Subcommand): Command {
+  const { description, dir, help, port, usage } = SUBCOMMANDS[name];
+  const forExec = (flags: string, text: string): Option =>
+    new Option(flags, text).hideHelp(name !== 'exec');
+  return new Command(`valkey-ts ${name}`)
+    .usage(usage)
+    .description(description)
+    .option('--dir <path>', dir)
+    .option('--port <number>', port)
+    .addOption(
+      forExec('--listen', 'open real sockets at the served addresses (default: localhost:6379)'),
+    )
+    .addOption(
+      forExec('--no-listen', 'start beside a real server, because all clients run in Node'),
+    )
+    .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to the end of PATH')
+    .option('--no-programs', 'override "programs" in valkey-ts.config.json')
+    .addOption(forExec('--isolate', 'give each Node test worker its own copy of the server'))
+    .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
+    .helpOption('-h, --help', 'print this help and exit')
+    .addHelpText('after', help)
+    .showHelpAfterError(`Usage: valkey-ts ${name} ${usage}`)
+    .allowUnknownOption()
+    .allowExcessArguments();
 }
 
 /** Exits if an option is invalid. The standalone server would report that as a line of a configuration file. */
@@ -133,5 +181,7 @@ function loadSettings(
 /** commander suggests a similar option. Declaring them all would slow down each run, and fill the help. */
 function rejectIfUnknown(program: Command, option: string): void {
   const checker = optionChecker(program.options.flatMap(({ long }) => long ?? []));
-  checker.showHelpAfterError(USAGE).parse([option], { from: 'user' });
+  checker
+    .showHelpAfterError(`Usage: ${program.name()} ${program.usage()}`)
+    .parse([option], { from: 'user' });
 }

@@ -17,7 +17,7 @@ export interface CommandResult {
   readonly hasStarted: boolean;
 }
 
-interface RunningCommand {
+export interface RunningCommand {
   readonly result: Promise<CommandResult>;
   /** Ends it with SIGTERM, or with SIGKILL if that takes too long. */
   readonly stop: () => Promise<CommandResult>;

@@ -139,6 +139,7 @@ export function routesOf(
     variables: {},
     run,
     reportsTests: reportFolder() !== '' || undefined,
+    isOfUp: args.isUp || undefined,
     hasPrograms: file.programs,
     isolation: args.isolates ? 'possible' : undefined,
     restrictions: Object.fromEntries(restrictions.map((name) => [name, args.config.text(name)])),

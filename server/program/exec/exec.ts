@@ -1,5 +1,6 @@
 /**
- * `valkey-ts exec`: runs a command with servers that last as long as it does.
+ * `valkey-ts exec`: runs a command with servers that last as long as it does. `valkey-ts up` is the same with `--listen` and
+ * a directory, and needs no command.
  *
  * It checks the settings, listens, starts the command, and only then loads the engine, which is behind run-servers.ts. The
  * command waits only if the engine may yet reject the settings, or has to choose the addresses.
@@ -23,7 +24,7 @@ import {
   usualAddresses,
 } from '../../redirect/variables.js';
 import { acceptRequests } from '../../redirect/worker-servers.js';
-import { type ExecArguments, readArguments } from './arguments.js';
+import { type ExecArguments, readArguments, type Subcommand } from './arguments.js';
 import { runCommand } from './command.js';
 import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
@@ -33,13 +34,14 @@ import { RunServers } from './run-servers.js';
 import { type RunVariables, variablesFor } from './run-variables.js';
 import { checkIsolation, isPortOf, needsEngine, setupOf, withVariables } from './setup.js';
 import { checkAddresses } from './sockets.js';
+import { announce, untilStopped, withDevelopmentDirectory } from './up.js';
 
 /**
  * Starts the servers and the command. The process exits when the command does, or with code 1 after an error.
  *
- * @param given - The arguments after `exec`.
+ * @param given - The arguments after the subcommand.
  */
-export async function exec(given: readonly string[]): Promise<void> {
+export async function exec(name: Subcommand, given: readonly string[]): Promise<void> {
   // A reader that is gone must not take the servers away from the command.
   process.stderr.on('error', () => {});
   // The log of each node listens for the exit.
@@ -47,9 +49,10 @@ export async function exec(given: readonly string[]): Promise<void> {
   const early = new EarlySockets();
   let stopCommand = async (): Promise<unknown> => undefined;
   try {
-    const args = readArguments(given);
+    const read = readArguments(name, given);
     const envFiles = new EnvFiles(process.cwd());
-    const file = projectFor(args, { ...envFiles.preferred, ...process.env });
+    const file = projectFor(read, { ...envFiles.preferred, ...process.env });
+    const args = read.isUp ? withDevelopmentDirectory(read, file) : read;
     for (const warning of [...args.warnings, ...warningsFor(file, args)]) tell(warning);
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
@@ -60,12 +63,17 @@ export async function exec(given: readonly string[]): Promise<void> {
     const startEngines = () => RunServers.start(planned, file, args, run, early, opened);
     const first = opened === undefined ? await startEngines() : undefined;
     const served = opened ?? first?.running ?? [];
-    if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
+    const running = first?.running ?? [];
+    if (args.isUp) announce(running, args);
+    else if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
     const plainRoutes = routesOf(served, file, variables, args, run);
     const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
-    const env = environmentFor(served[0] as ServedPorts, routes, file, variables, run, tell);
+    const envOf = () =>
+      environmentFor(served[0] as ServedPorts, routes, file, variables, run, tell);
     const interrupts = new Interrupts();
-    const command = runCommand(args.command, env, interrupts, tell);
+    const command = args.command
+      ? runCommand(args.command, envOf(), interrupts, tell)
+      : untilStopped(running);
     stopCommand = command.stop;
     const servers = first ?? (await startEngines());
     servers.serve(routes);
@@ -118,7 +126,7 @@ async function planAll(
     ...variables.named.map(({ address }) => address),
   ];
   const sockets = planned.flatMap(({ listening }) => listening.sockets);
-  if (file.listen !== false) await checkAddresses(served, sockets, given);
+  if (file.listen !== false) await checkAddresses(served, sockets, args.isUp ? null : given);
   return { planned, variables };
 }
 
@@ -159,11 +167,18 @@ function addressTextOf({ servers, setup: { described, options } }: ServedPorts):
   return `redis://${LOOPBACK_ADDRESS}:${servers[0]?.port}${isCluster ? ' (cluster)' : ''}`;
 }
 
-function warningsFor({ servers }: ProjectFile, { hasDir, parameters }: ExecArguments): string[] {
+function warningsFor({ servers }: ProjectFile, args: ExecArguments): string[] {
+  const { config, hasDir, isUp, lines, parameters } = args;
+  const keepsNothing =
+    hasDir &&
+    !isUp &&
+    /^save /im.test(lines) &&
+    config.values.save.length === 0 &&
+    !config.values.appendonly;
   const invalid = addressesIn(process.env).filter(
     ({ address, name }) => address === undefined && isUsualVariable(name),
   );
-  const stopped = servers.filter(({ options }) => options.clock === 'manual');
+  const stopped = servers.filter(({ options }) => options.clock === 'manual' && !isUp);
   return [
     ...invalid.map((named) => invalidVariable(named).message),
     ...(parameters.includes('dir') ? [] : servers.flatMap(({ dirWarning }) => dirWarning ?? [])),
@@ -172,6 +187,7 @@ function warningsFor({ servers }: ProjectFile, { hasDir, parameters }: ExecArgum
           'the dir of the configuration file is read, but not changed. To keep the data of this run, pass --dir',
         ]
       : []),
+    ...(keepsNothing ? ["with --save '', the data of --dir is read, but not kept"] : []),
     ...stopped.map(
       ({ origin }) =>
         `${origin} has a manual clock. Under exec, its time stands still except for CLOCK ADVANCE`,

@@ -121,13 +121,14 @@ export class RunServers {
     this.stopBuffering();
     this.report?.answer();
     const events = readEvents(this.run);
-    if (hasStarted) hints.finish(events, routes, args.command, code);
+    const command = hasStarted ? args.command : null;
+    if (command !== null) hints.finish(events, routes, command, code);
     if (this.workerCount?.() === 0) tell(NO_WORKERS);
     const summary = this.summary.finish(events);
     const isRejected = args.failsOnRejections && summary !== '';
     const failure = `The command exited with code ${code}.\n${summary}`;
-    if (hasStarted && (code !== 0 || isRejected))
-      this.report?.write(args.command[0], failure, isRejected);
+    if (command !== null && (code !== 0 || isRejected))
+      this.report?.write(command[0], failure, isRejected);
     const isSaved = await saveAll(this.running, tell);
     if (summary !== '') tell(summary);
     if (!isSaved) tell('the data could not be saved');

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { checkOptions } from '../../../protocol/checks.js';
 import type { UrlLogin } from '../../clients/state/transport.js';
+import type { Config } from '../../config/config.js';
 import type { ParameterName } from '../../config/parameters/table.js';
 import { DEFAULT_SHARDS, TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
 import type { ClusterOptions, ServerOptions } from '../../in-process/options.js';
@@ -12,6 +13,7 @@ import {
   planWith,
   settingsOf,
 } from '../../in-process/plan-settings.js';
+import { isOfUp } from '../../project/development.js';
 import { type DescribedServer, invalidServer } from '../../project/project-file.js';
 import { type Address, isLocalhost } from '../../redirect/address.js';
 import type { ExecArguments } from './arguments.js';
@@ -54,7 +56,7 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
     const sourceDir = readsDir ? config.path('dir') : undefined;
     const plan = planWith(
       { ...given, isTemporary: !keepsData, sourceDir },
-      defaultsFor(given, keepsData),
+      new Map([...defaultsFor(given, keepsData), ...persistenceFor(config, args)]),
     );
     const { clusterEnabled, port } = config.values;
     return {
@@ -64,8 +66,8 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
         // A lone node would have no slots, and no bus through which to get any.
         ...(clusterEnabled && options.replicas === undefined && { shards: 1 }),
         ...options,
-        // This process has no fake timers.
-        ...(options.clock === 'timers' && { clock: 'system' }),
+        // This process has no fake timers, and nothing advances the clock of `up`.
+        ...((options.clock === 'timers' || args.isUp) && { clock: 'system' }),
         ...(parameters.includes('port') && port > 0 && { port }),
       },
       keepsData,
@@ -115,6 +117,23 @@ function defaultsFor(
     settings.delete(name);
     if (PATH.test(name) && config.text(name) !== '')
       settings.set(name, resolve(config.path('dir'), config.path(name)));
+  }
+  return settings;
+}
+
+/** `--dir` keeps the data even if a file describes a cache. The directory of `up` gets every write. */
+function persistenceFor(
+  config: Config,
+  { hasDir, isUp, lines }: ExecArguments,
+): Map<ParameterName, string> {
+  const { appendfsync, appendonly, save } = config.values;
+  const settings = new Map<ParameterName, string>();
+  if (!hasDir) return settings;
+  if (isUp || isOfUp(config.path('dir'))) {
+    settings.set('appendonly', 'yes').set('no-appendfsync-on-rewrite', 'no');
+    if (appendfsync === 'no') settings.set('appendfsync', 'everysec');
+  } else if (!appendonly && save.length === 0 && !/^save /im.test(lines)) {
+    settings.set('save', config.parameterOf('save').default);
   }
   return settings;
 }

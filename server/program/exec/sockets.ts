@@ -6,6 +6,7 @@ import { SystemClock } from '../../../datatypes/clock.js';
 import { codeOf } from '../../../protocol/thrown.js';
 import { isOwnAddress } from '../../context/listen.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../network/bind-addresses.js';
+import { runningUp } from '../../project/development.js';
 import {
   type Address,
   addressKey,
@@ -79,17 +80,18 @@ async function acceptsConnection(target: net.NetConnectOpts): Promise<boolean> {
 /**
  * @param served - The addresses that the run stands for. A program that is not redirected would reach a server there.
  * @param sockets - Those at which its servers are to listen.
- * @param given - The arguments after `exec`.
+ * @param given - The arguments after `exec`; null for `up`.
  * @throws {Error} When another process has one of them.
  */
 export async function checkAddresses(
   served: readonly Address[],
   sockets: readonly Address[],
-  given: readonly string[],
+  given: readonly string[] | null,
 ): Promise<void> {
   const { outside } = addressGuard;
   const isOfOuterRun = (address: Address): boolean =>
     outside !== null &&
+    !outside.routes?.isOfUp &&
     (outside.isOwn(address) ||
       outside.routes?.listening?.includes(addressKey(address)) === true ||
       (isLocal(address) && outside.routes?.ports.some(({ to }) => to === address.port) === true));
@@ -97,6 +99,23 @@ export async function checkAddresses(
   const taken = await Promise.all(addresses.map(isTaken));
   const found = addresses.filter((_, i) => taken[i]);
   if (found.length === 0) return;
+  const up = runningUp(process.cwd());
+  const ofUp = found.filter((one) => up?.addresses.map(addressKey).includes(addressKey(one)));
+  const others = found.filter((one) => !ofUp.includes(one));
+  const listOf = (some: readonly Address[]): string => some.map(formatAddress).join(', ');
+  const causes = [
+    ...(ofUp.length > 0
+      ? [`this project's own development server, valkey-ts up, listens at ${listOf(ofUp)}`]
+      : []),
+    ...(others.length > 0 ? [`another process listens at ${listOf(others)}`] : []),
+  ].join(', and ');
+  const remedies = [
+    ...(ofUp.length > 0
+      ? [`  Stop it with Ctrl+C in its terminal, or with:\n    kill ${up?.pid}`]
+      : []),
+    ...others.map(howToStop),
+  ];
+  if (given === null) throw new Error([`${causes}.`, ...remedies].join('\n'));
   const end = given.includes('--') ? given.indexOf('--') : given.length;
   const words = given.filter((word, i) => i > end || word !== '--listen');
   // A configuration file must stay the first argument.
@@ -106,8 +125,8 @@ export async function checkAddresses(
     .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : shellQuoted(word)));
   throw new Error(
     [
-      `another process listens at ${found.map(formatAddress).join(', ')}. The command was not started, because it could change that server's data.`,
-      ...found.map(howToStop),
+      `${causes}. The command was not started, because it could change that server's data.`,
+      ...remedies,
       '  Or, if all clients run in Node, where exec redirects them:',
       `    npx valkey-ts exec ${command.join(' ')}`,
       '  To make that the default, put this into valkey-ts.config.json:',
