@@ -52,13 +52,11 @@ export function isOfUp(path: string): boolean {
   );
 }
 
-/** The `up` of this directory or of a parent in the same project, if its process exists. */
+/** The `up` of the project, if its process exists. */
 export function runningUp(cwd: string): RunningUp | undefined {
-  return directoriesOf(cwd)
-    .map((one): RunningUp | null =>
-      orElse(null, () => JSON.parse(readFileSync(join(one, DIRECTORY, RECORD), 'utf8'))),
-    )
-    .findLast((one): one is RunningUp => Array.isArray(one?.addresses) && isAlive(one.pid));
+  const path = join(developmentDirectory(cwd), RECORD);
+  const record: RunningUp | null = orElse(null, () => JSON.parse(readFileSync(path, 'utf8')));
+  return Array.isArray(record?.addresses) && isAlive(record.pid) ? record : undefined;
 }
 
 function isAlive(pid: number): boolean {

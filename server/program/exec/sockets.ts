@@ -7,6 +7,7 @@ import { codeOf } from '../../../protocol/thrown.js';
 import { isOwnAddress } from '../../context/listen.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../network/bind-addresses.js';
 import { runningUp } from '../../project/development.js';
+import { directoriesOf } from '../../project/env-paths.js';
 import {
   type Address,
   addressKey,
@@ -99,7 +100,7 @@ export async function checkAddresses(
   const taken = await Promise.all(addresses.map(isTaken));
   const found = addresses.filter((_, i) => taken[i]);
   if (found.length === 0) return;
-  const up = runningUp(process.cwd());
+  const up = directoriesOf(process.cwd()).map(runningUp).findLast(Boolean);
   const ofUp = found.filter((one) => up?.addresses.map(addressKey).includes(addressKey(one)));
   const others = found.filter((one) => !ofUp.includes(one));
   const listOf = (some: readonly Address[]): string => some.map(formatAddress).join(', ');
