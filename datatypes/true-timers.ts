@@ -24,8 +24,12 @@ const { hrtime } = process;
 
 /** What to add to a time of `elapsedNow` to get one that is the same in all processes. */
 export function machineOffsetMs(): number {
-  const [seconds, nanoseconds] = hrtime();
-  return seconds * 1000 + nanoseconds / 1e6 - elapsedNow();
+  const read = (): number => {
+    const [seconds, nanoseconds] = hrtime();
+    return seconds * 1000 + nanoseconds / 1e6 - elapsedNow();
+  };
+  // A pause of the thread between the two readings makes a result too small.
+  return Math.max(read(), read(), read(), read());
 }
 
 /** A timer that is later than this was held up by work on this thread. */
