@@ -253,7 +253,7 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
         [...programCommand(), '--check-aof', '--fix', aof('manifest')],
         'y\n',
       );
-      for (const { code, stderr = '', stdout } of [await failedStart(AOF), await check.ended()]) {
+      for (const { code, stderr = '', stdout } of [await check.ended(), await failedStart(AOF)]) {
         t.equal(code, 1);
         t.match(stdout + stderr, /line ends of .*incr.aof were converted/);
         t.notMatch(stdout + stderr, '--fix');
