@@ -61,7 +61,7 @@ export interface ServerOptions {
   readonly config?: Readonly<Record<string, string | number | boolean>>;
   /**
    * ACL rules by username, in the syntax of ACL SETUSER: `{ ada: 'on >secret ~app:* +@all' }`. Log in with AUTH, or use
-   * `server.client({ user: 'ada' })`.
+   * `server.client({ user: 'ada' })`. As in an ACL file, each user has only what its rules give it, even `default`.
    */
   readonly users?: Readonly<Record<string, string>>;
   /**

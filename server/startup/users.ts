@@ -40,8 +40,16 @@ export function loadUsers(server: Server, { directives, users }: PlannedUsers): 
   putDeclared(server, declared);
 }
 
-function setUser({ accounts }: Server, name: string, rules: string): void {
-  const split = splitIntoRules(byteString(rules).split(' '));
+/** As in a file, `default` has only what its rules give it. Without a rule on passwords, `requirepass` stays in force. */
+function setUser({ accounts, context }: Server, name: string, rules: string): void {
+  const words = byteString(rules).split(' ');
+  if (name === DEFAULT_USER) {
+    const { requirepass } = context.config.values;
+    if (requirepass !== '' && !words.some((word) => /^[>#]/.test(word)))
+      words.unshift(`>${requirepass}`);
+    words.unshift('reset');
+  }
+  const split = splitIntoRules(words);
   const faulty =
     'open' in split
       ? { rule: split.open, fault: 'it is never closed' }

@@ -173,3 +173,22 @@ t.test('ACL LOG counts equal denials of a minute in one entry', async (t) => {
   await call('ACL', 'LOG', 'RESET');
   t.strictSame(await call('ACL', 'LOG'), []);
 });
+
+t.test('the option users gives default only what its rules name', async (t) => {
+  const cases = [
+    ['on >p ~a* +get', '', 'p'],
+    ['on >p ~a* +get', 'other', 'p'],
+    ['on ~a* +get', 'p q', 'p q'],
+  ];
+  for (const [rules, requirepass, password] of cases) {
+    const options = { config: { requirepass }, users: { default: rules } };
+    const { call, server } = await startServer(t, options);
+    const client = server.client({ user: 'default' });
+    t.equal(await client.call('GET', 'a'), null);
+    t.equal(await refusalOf(client.call('GET', 'b')), NO_KEY);
+    t.match(await refusalOf(client.call('FLUSHALL')), /^NOPERM/);
+    t.match(await refusalOf(client.call('AUTH', 'other')), /^WRONGPASS/);
+    t.equal(await client.call('AUTH', password), 'OK');
+    t.equal(await call('SET', 'b', '1'), 'OK', 'the test itself is not restricted');
+  }
+});

@@ -14,7 +14,9 @@ const LOGINS = {
     users: { default: 'off', reader: READER, sync: 'on >secret +ping +replconf +psync' },
   },
   'a user without a password': { users: { default: 'off', sync: 'on nopass +@all' } },
-  'a default user who may not replicate': { users: { default: '-psync', sync: 'on >s +@all' } },
+  'a default user who may not replicate': {
+    users: { default: 'on nopass ~* &* +@all -psync', sync: 'on >s +@all' },
+  },
 };
 
 for (const [name, options] of Object.entries(LOGINS)) {
