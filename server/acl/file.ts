@@ -7,7 +7,6 @@ import {
   contentLines,
   isComment,
   lookalikeIn,
-  plainWords,
   presentText,
   readTextFile,
   TRAILING_COMMENT,
@@ -19,7 +18,7 @@ import type { ServerContext } from '../context/context.js';
 import { hasBlanks, RuleFault } from './invalid-rule.js';
 import type { FaultyRule } from './rights.js';
 import { faultOfRoleName, type Role } from './role.js';
-import { splitIntoRules } from './rules.js';
+import { aclLineWords, splitIntoRules } from './rules.js';
 import { DEFAULT_USER, type User } from './user.js';
 import { keepPassword, type Users, type UsersAndRoles } from './users.js';
 
@@ -122,14 +121,8 @@ function commentsIn(text: string) {
 
 /** The user or role that a line declares, such as `user ada`. */
 function subjectOf(line: string): string {
-  const [keyword = '', name = ''] = wordsOf(line);
+  const [keyword = '', name = ''] = aclLineWords(line);
   return `${keyword.toLowerCase()} ${name}`;
-}
-
-/** A user may have the empty name: ACL SAVE then writes two spaces before `on` or `off`. */
-function wordsOf(line: string): string[] {
-  const words = plainWords(line);
-  return /^user {2}(on|off) (?!on |off )/.test(line) ? ['user', '', ...words.slice(1)] : words;
 }
 
 /** Describes the likely mistake in a line, for its error. */
@@ -162,7 +155,7 @@ function readAclFile(
   let errors = '';
   // Roles come first, as a user may name one from a later line.
   for (const line of [...lines.filter(isRole), ...lines.filter((one) => !isRole(one))]) {
-    const words = wordsOf(line.text);
+    const words = aclLineWords(line.text);
     const [keyword = '', name, ...rules] = words;
     const place = `${path}:${line.number}`;
     let error: string;

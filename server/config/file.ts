@@ -250,6 +250,25 @@ function errorFrame(line: Line, advice = suspicionOf(line)) {
   return { place, origin: line.path === undefined ? '' : `\n${placeOf(line)}` };
 }
 
+/**
+ * The words that a parameter has after a line; null if a quote is not closed.
+ *
+ * @param earlier - Gives its value from earlier lines, or the empty text.
+ */
+export function parameterWords(
+  name: ParameterName,
+  values: readonly string[],
+  earlier: () => string,
+): readonly string[] | null {
+  const parameter = PARAMETERS.get(name);
+  const [only = ''] = values;
+  // One argument may hold all words, written as in a line: `--save '""'`, `--save '900 1  300 10'`.
+  const isOneArgument = values.length === 1 && parameter?.manyWords && only !== '';
+  const words = isOneArgument ? splitWords(only) : values;
+  const kept = parameter?.accumulates && words?.join('') ? earlier() : '';
+  return words && kept !== '' ? [...kept.split(' '), ...words] : words;
+}
+
 interface WordsOfLine {
   readonly words: readonly string[];
   readonly line: Line;
@@ -413,17 +432,13 @@ class Loader {
   }
 
   private loadParameter(name: ParameterName, values: readonly string[]): string | undefined {
-    const parameter = PARAMETERS.get(name);
-    const [only = ''] = values;
-    // One argument may hold all words, written as in a line: `--save '""'`, `--save '900 1  300 10'`.
-    const isOneArgument = values.length === 1 && parameter?.manyWords && only !== '';
-    const words = isOneArgument ? splitWords(only) : values;
+    const words = parameterWords(name, values, () =>
+      this.seen.has(name) ? this.config.text(name) : '',
+    );
     if (words === null) return UNBALANCED;
-    const adds = parameter?.accumulates && this.seen.has(name) && words.join('') !== '';
-    const earlier = adds ? this.config.text(name) : '';
     this.seen.add(name);
     try {
-      this.config.load(name, earlier === '' ? words : [...earlier.split(' '), ...words]);
+      this.config.load(name, words);
     } catch (error) {
       if (error instanceof InvalidSetting) return error.message;
       throw error;

@@ -15,6 +15,12 @@ function partMatcher(part: string): (name: string) => boolean {
   return (name) => whole.test(name) && (part.startsWith('.') || !name.startsWith('.'));
 }
 
+/** For a path and a pattern with `/` between their parts. */
+export function isPathMatch(pattern: string, path: string): boolean {
+  const [parts, names] = [pattern.split('/'), path.split('/')];
+  return parts.length === names.length && parts.every((one, i) => partMatcher(one)(names[i] ?? ''));
+}
+
 /**
  * The paths that match an absolute, normalized pattern, sorted; empty when there are none.
  *
