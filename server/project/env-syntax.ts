@@ -1,12 +1,13 @@
 /** Compose's variables: `.env` files, and references such as `${NAME:-default}`. */
-import { relative } from 'node:path';
-import { countText, MAX_BYTES, readSmallFile } from './small-files.js';
+import { countText, MAX_BYTES, readSmallFile, unreadable } from './small-files.js';
 
 /** A value from outside the Compose file. */
 export interface OutsideValue {
   readonly value: string;
-  /** For messages, such as `.env`. */
-  readonly origin: string;
+  /** The name of its variable. */
+  readonly env?: string;
+  /** The file that has that variable, or whose text it is. */
+  readonly path?: string;
 }
 
 export type ComposeVariables = ReadonlyMap<string, OutsideValue>;
@@ -16,9 +17,10 @@ export const UNKNOWN = '__known_at_runtime__';
 
 /** A comment, a name alone, or a name with a value in single quotes, in double quotes, or without any. */
 const STATEMENT =
-  /#.*|(?:export[ \t]+)?([\w.[\]-]+)[ \t]*(?:[=:][ \t]*(?:'((?:\\[\s\S]|[^'\\])*)'|"((?:\\[\s\S]|[^"\\])*)"|(.*)))?/g;
+  /#.*|(?=\S)(?:export[ \t]+)?([^=:\n]*)(?:[=:][ \t]*(?:'((?:\\[\s\S]|[^'\\])*)'|"((?:\\[\s\S]|[^"\\])*)"|(.*)))?/g;
 /** With `format: raw`, a value is never quoted or interpolated. */
-const RAW_STATEMENT = /^[ \t]*([^#=\s]+)(?:=(.*))?$/gm;
+const RAW_STATEMENT = /^[ \t]*(?=[^#\s])([^=\n]*)(?:=(.*))?$/gm;
+const NAME = /^[\p{L}\p{N}_.[\]\t-]*$/u;
 const ESCAPES = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', $: '$$' };
 
 /**
@@ -27,23 +29,52 @@ const ESCAPES = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v
  *
  * @param variables - Those of earlier files, to which this adds.
  * @param outer - Takes priority in references, and gives the value of a name alone.
+ * @returns The error for the first line that Compose rejects. Such a line never replaces a variable.
  */
 export function readEnvFile(
   path: string,
   variables: Map<string, OutsideValue>,
   outer: (name: string) => string | undefined,
   isRaw = false,
-): void {
-  const origin = relative('.', path);
+): Error | undefined {
+  const text = readSmallFile(path);
   const lookUp = (name: string) => outer(name) ?? variables.get(name)?.value;
-  const statements = readSmallFile(path).matchAll(isRaw ? RAW_STATEMENT : STATEMENT);
-  for (const [, name, literal, quoted, bare] of statements) {
-    if (name === undefined) continue;
+  let rejection: Error | undefined;
+  for (const statement of text.matchAll(isRaw ? RAW_STATEMENT : STATEMENT)) {
+    const [all, start, literal, quoted, bare] = statement;
+    if (start === undefined) continue;
+    // The text of the line may be a password.
+    const reject = (reason: string) => {
+      rejection ??= unreadable(
+        path,
+        `line ${text.slice(0, statement.index).split('\n').length}: ${reason}`,
+      );
+    };
+    const isNamed = isRaw ? /^\S+$/.test(start) : NAME.test(start.trim());
+    const isUnfinished = !isRaw && all === start && statement.index + all.length === text.length;
+    if (!isNamed && !(isUnfinished && NAME.test(start.replaceAll(' ', ''))))
+      reject('expected NAME=value, or a comment after #');
+    if (/^["']/.test(bare ?? '')) reject('its quote is never closed');
+    // A shell may load a line such as `declare -x NAME=value`.
+    const env = isNamed
+      ? start.trim()
+      : (start
+          .trim()
+          .split(/[^\w.]/)
+          .at(-1) as string);
+    if (env === '' || (!isNamed && variables.has(env))) continue;
     const template = quoted === undefined ? bare?.replace(/ #.*/, '').trim() : unescaped(quoted);
     const given = isRaw ? literal : literal?.replaceAll("\\'", "'");
-    const value = template === undefined ? (given ?? outer(name)) : interpolate(template, lookUp);
-    if (value !== undefined) variables.set(name, { value, origin });
+    const value =
+      template === undefined
+        ? (given ?? outer(env))
+        : interpolate(template, lookUp, (_, isRequired) => {
+            if (isRequired) reject('it requires a variable that is not set');
+          });
+    if (value?.includes(UNKNOWN)) reject('a reference to a variable is invalid');
+    if (value !== undefined) variables.set(env, { value, env, path });
   }
+  return rejection;
 }
 
 function unescaped(text: string): string {

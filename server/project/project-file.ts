@@ -8,6 +8,7 @@ import {
   AN_ARRAY,
   AN_OBJECT,
   check,
+  isPlainObject,
   oneOf,
   type Requirement,
   TRUE_OR_FALSE,
@@ -27,7 +28,8 @@ import {
 } from '../redirect/address.js';
 import { type Env, usualAddresses, VARIABLE_NAME, validAddress } from '../redirect/variables.js';
 import { anchorDir } from './data-directory.js';
-import { PROJECT_FILE } from './env-paths.js';
+import { orElse, PROJECT_FILE } from './env-paths.js';
+import { SourceReader, type ValuePart } from './value-sources.js';
 
 /** For a first server whose usual addresses are all real or taken. */
 const SPARE_ADDRESS: Address = { host: 'valkey-ts.test', port: DEFAULT_PORT };
@@ -96,7 +98,13 @@ const SERVER_KEYS = {
     fits: (value: unknown) =>
       DATA_OPTIONS.modules.fits(value) && (value as []).every(A_STRING.fits),
   },
-  users: { ...DATA_OPTIONS.users, isSecret: true },
+  users: {
+    ...DATA_OPTIONS.users,
+    fits: (value: unknown) =>
+      isPlainObject(value) &&
+      Object.values(value).every((one) => A_STRING.fits(one) || hasParts(one)),
+    isSecret: true,
+  },
   clock: A_CLOCK_NAME,
   ...TOPOLOGY_OPTIONS,
   sentinel: AN_OBJECT,
@@ -111,6 +119,31 @@ const SENTINEL_KEYS = {
   downAfterMs: wholeNumber(1),
   failoverTimeoutMs: wholeNumber(1),
   config: AN_OBJECT,
+};
+const A_NAME: Requirement = {
+  what: 'a name',
+  fits: (value) => typeof value === 'string' && value !== '',
+};
+const SOURCE_KEYS = {
+  env: A_NAME,
+  file: A_NAME,
+  directive: A_NAME,
+  aclUser: A_STRING,
+  match: {
+    what: 'a regular expression with a group',
+    // With the empty alternative it matches, and the result has an element for each group.
+    fits: (value: unknown) =>
+      A_NAME.fits(value) && orElse(false, () => new RegExp(`${value}|`).exec('')?.length !== 1),
+  },
+};
+const A_PART: Requirement = {
+  what: 'text, or an object with env or file and at most one of directive, aclUser and match',
+  fits: (value) =>
+    typeof value === 'string' ||
+    (isPlainObject(value) &&
+      ('env' in value || 'file' in value) &&
+      ['directive', 'aclUser', 'match'].filter((key) => key in value).length < 2),
+  isSecret: true,
 };
 const AN_ADDRESS: Requirement = {
   what: 'host, host:port, a redis:// URL or the path of a Unix socket',
@@ -127,9 +160,9 @@ const AN_ADDRESS: Requirement = {
 /**
  * Reads the file in a directory or the nearest of its parents; null if there is none.
  *
- * @param env - Names the addresses of the first server, if the file gives it none.
+ * @param env - Names the addresses of the first server, if the file gives it none. Values may name its variables.
  * @param dataNames - The names of data files that the command line sets.
- * @throws {Error} When the file is invalid. The message names the file and the key.
+ * @throws {Error} When the file is invalid, or the source of a value is missing. The message names the file and the key.
  */
 export function findProjectFile(
   directory: string,
@@ -174,14 +207,8 @@ export function invalidServer({ origin }: DescribedServer, cause: unknown): Erro
 
 function readProjectFile(path: string, env: Env, dataNames: readonly string[]): ProjectFile {
   const action = `use ${path}`;
-  const checkKeys = (name: string, value: unknown, rules: Record<string, Requirement>) => {
-    check(action, name || 'the file', AN_OBJECT, value);
-    for (const [key, given] of Object.entries(value as object)) {
-      check(action, name ? `a key of ${name}` : 'a key', oneOf(...Object.keys(rules)), key);
-      check(action, name ? `${name}.${key}` : key, rules[key] as Requirement, given);
-    }
-    return value as Record<string, unknown>;
-  };
+  const checkKeys = (name: string, value: unknown, rules: Record<string, Requirement>) =>
+    checkedKeys(action, name, value, rules);
   const owners = new Map<string, string>();
   const addressAt = (name: string, text: unknown, owner: string) => {
     check(action, name, AN_ADDRESS, text);
@@ -195,8 +222,11 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
   };
   const addressesAt = (owner: string, texts: unknown) =>
     [texts].flat().map((text, i) => addressAt(`${owner}.addresses[${i}]`, text, owner));
+  const sources = new SourceReader(dirname(path), env);
+  const withValues = (name: string, options: Record<string, unknown>) =>
+    resolveSources(action, name, options, sources);
   const sentinelAt = (name: string, value: unknown) => {
-    const given = checkKeys(name, value, SENTINEL_KEYS);
+    const given = withValues(name, checkKeys(name, value, SENTINEL_KEYS));
     const addresses = addressesAt(name, given.addresses ?? 'localhost:26379');
     check(action, `${name}.name`, SENTINEL_KEYS.name, given.name);
     check(action, `${name}.quorum`, wholeNumber(1, sentinelCount(addresses)), given.quorum ?? 1);
@@ -210,7 +240,7 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
       listenIfFree: _,
       sentinel,
       ...options
-    } = checkKeys(name, server, SERVER_KEYS);
+    } = withValues(name, checkKeys(name, server, SERVER_KEYS));
     if (sentinel !== undefined && 'shards' in options)
       throw new RangeError(`Cannot ${action}: ${name} cannot have both shards and sentinel`);
     const dirWarning = anchorDir(
@@ -240,6 +270,51 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
   if (file.defaults) Object.assign(servers[0] as DescribedServer, { implied: unclaimed });
   const { listen, programs } = file;
   return { servers, allow, ...(listen !== undefined && { listen }), ...(programs && { programs }) };
+}
+
+function checkedKeys(
+  action: string,
+  name: string,
+  value: unknown,
+  rules: Record<string, Requirement>,
+): Record<string, unknown> {
+  check(action, name || 'the file', AN_OBJECT, value);
+  for (const [key, given] of Object.entries(value as object)) {
+    check(action, name ? `a key of ${name}` : 'a key', oneOf(...Object.keys(rules)), key);
+    check(action, name ? `${name}.${key}` : key, rules[key] as Requirement, given);
+  }
+  return value as Record<string, unknown>;
+}
+
+/** Replaces the sources in `config` and `users` with their values. */
+function resolveSources(
+  action: string,
+  owner: string,
+  options: Record<string, unknown>,
+  sources: SourceReader,
+): Record<string, unknown> {
+  for (const key of ['config', 'users']) {
+    const values = (options[key] ?? {}) as Record<string, unknown>;
+    for (const [name, value] of Object.entries(values).filter(([, one]) => hasParts(one))) {
+      const place = `${owner}.${key}.${name}`;
+      const parts = [value].flat() as ValuePart[];
+      for (const part of parts) {
+        if (isPlainObject(part)) checkedKeys(action, place, part, SOURCE_KEYS);
+        check(action, place, A_PART, part);
+      }
+      try {
+        values[name] = key === 'users' ? sources.rules(parts) : sources.text(parts);
+      } catch (error) {
+        throw new Error(`Cannot ${action}: ${place}: ${(error as Error).message}`);
+      }
+    }
+  }
+  return options;
+}
+
+/** Whether a value is a source, or an array with one. */
+function hasParts(value: unknown): boolean {
+  return [value].flat().some(isPlainObject);
 }
 
 /** As in `ProjectFile`. @param read - Checks an address. */

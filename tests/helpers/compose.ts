@@ -14,6 +14,8 @@ export interface Fixture {
   readonly options: FixtureOptions;
   readonly project: ComposeProject;
   readonly json: string;
+  /** With their secrets. */
+  readonly servers: unknown;
 }
 
 interface FixtureOptions {
@@ -21,6 +23,7 @@ interface FixtureOptions {
   readonly envFiles?: string[];
   /** Set if Compose does not accept the files. */
   readonly isInvalid?: boolean;
+  readonly input?: string;
 }
 
 /** A system test adds those that start processes. */
@@ -33,7 +36,10 @@ export const redis = (port: number, more = {}) => ({
 });
 export const local = ({ addresses }) => addresses.filter((one) => /^(localhost|127)/.test(one));
 
-/** @param compose - The contents of compose.yaml, or its services. So are the values of `files`. */
+/**
+ * @param compose - The contents of compose.yaml, or its services. So are the values of `files`.
+ * @returns The servers as a run reads them, and as they are `written`. An invented variable has its own name as its value.
+ */
 export async function translated(
   t: Test,
   compose,
@@ -48,13 +54,34 @@ export async function translated(
     writeFileSync(join(cwd, name), isServices ? JSON.stringify({ services: content }) : content);
   }
   const project = new ComposeProject(options.given ?? [], cwd, env, options);
-  const { found, json, notes, passwordOrigins } = await translate(project);
+  const { found, invented, json, notes, servers: plain, sources } = await translate(project);
   writeFileSync(join(cwd, 'valkey-ts.config.json'), json);
-  const { defaults, servers = [] } = JSON.parse(json);
-  const described = findProjectFile(cwd, {}).servers;
+  const { defaults, servers: written = [] } = JSON.parse(json);
+  const variables = {
+    ...env,
+    ...Object.fromEntries([...invented.keys()].map((one) => [one, one])),
+  };
+  const described = findProjectFile(cwd, variables).servers;
   const served = described.flatMap((one) => [...addressesOf(one), ...(one.implied ?? [])]);
   t.ok(defaults && served.map(addressKey).includes('localhost:6379'), 'the usual ways still work');
-  for (const check of FIXTURE_CHECKS) await check(t, { cwd, env, json, options, project });
+  for (const check of FIXTURE_CHECKS)
+    await check(t, { cwd, env, json, options, project, servers: plain });
+  const servers = written.map((one, i) => {
+    const { options: read, sentinel } = described[i];
+    const config = sentinel?.config;
+    return { ...one, ...read, ...(config && { sentinel: { ...one.sentinel, config } }) };
+  });
   const report = [...found, ...notes].join('\n');
-  return { servers, server: servers[0], notes, passwordOrigins, report };
+  return {
+    cwd,
+    invented,
+    json,
+    notes,
+    plain,
+    report,
+    server: servers[0],
+    servers,
+    sources,
+    written,
+  };
 }

@@ -38,6 +38,9 @@ export class ComposeProject {
   /** The references that could not be followed. */
   readonly notes: string[] = [];
   readonly cwd: string;
+  readonly env: NodeJS.ProcessEnv;
+  /** Whether a file came from standard input, where it may have the values of its variables. */
+  readonly hasInput: boolean;
   private readonly definitions = new Map<string, Scoped[]>();
   private readonly documents: Scoped[] = [];
   private readonly included = new Set<string>();
@@ -51,8 +54,10 @@ export class ComposeProject {
   ) {
     resetTextCount();
     this.cwd = cwd;
+    this.env = env;
+    this.hasInput = input !== undefined;
     const shell: ComposeVariables = new Map(
-      Object.entries(env).map(([name, value = '']) => [name, { value, origin: 'the environment' }]),
+      Object.entries(env).map(([name, value = '']) => [name, { value, env: name }]),
     );
     const named = envFiles?.map((name) => resolve(cwd, name)) ?? [];
     const readsDefault =
@@ -71,7 +76,7 @@ export class ComposeProject {
       variables,
     );
     if (!variables.has('COMPOSE_PROJECT_NAME'))
-      variables.set('COMPOSE_PROJECT_NAME', { value: name, origin: "the project's name" });
+      variables.set('COMPOSE_PROJECT_NAME', { value: name });
     for (const path of paths) this.load(path, directory, variables);
     const services = new Map(
       [...this.definitions].map(([key, all]) => [
@@ -82,7 +87,7 @@ export class ComposeProject {
     this.services = [...services.values()];
     for (const service of this.services) {
       if (input)
-        service.outsideValues.add({ value: input.replaceAll('$$', '$'), origin: 'standard input' });
+        for (const one of [{ value: input }, ...variables.values()]) service.offeredValues.add(one);
       for (const [target = '', alias] of service.texts('links').map((link) => link.split(':')))
         if (alias) services.get(target)?.linkAliases.push(alias);
     }
@@ -98,8 +103,9 @@ export class ComposeProject {
     this.included.add(path);
     for (const document of this.documentsOf(path)) {
       // The output of `docker compose config` has a name, and its variables without a value are unset.
-      const isResolved = path === resolve(this.cwd, '-') && 'name' in document;
-      const scope = { document, directory, variables, isResolved };
+      const isInput = path === resolve(this.cwd, '-');
+      const isResolved = isInput && 'name' in document;
+      const scope = { document, directory, variables, isInput, isResolved };
       if ('jobs' in document && ('on' in document || !('services' in document))) {
         const workflow = workflowServices(document);
         for (const [name, { notes, value }] of workflow)
@@ -188,7 +194,10 @@ function defaultEnvFile(directory: string): string[] {
 
 function withEnvFiles(outer: ComposeVariables, paths: readonly string[]) {
   const variables = new Map<string, OutsideValue>();
-  for (const path of paths) readEnvFile(path, variables, (name) => outer.get(name)?.value);
+  for (const path of paths) {
+    const rejection = readEnvFile(path, variables, (name) => outer.get(name)?.value);
+    if (rejection) throw rejection;
+  }
   return new Map([...variables, ...outer]);
 }
 

@@ -1,8 +1,9 @@
 /** Works out which commands the container of a service would run, and which files they would see. */
-import { join, posix, relative } from 'node:path';
+import { join, posix, relative, sep } from 'node:path';
 import { quote } from 'shell-quote';
+import { expandGlob, isPathMatch } from '../../config/path-glob.js';
 import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
-import { countText, isFile, MAX_BYTES, readSmallFile } from '../../project/small-files.js';
+import { countText, isFile, MAX_BYTES } from '../../project/small-files.js';
 import { readDockerfile } from './dockerfile.js';
 import { imageParts, serverImage } from './images.js';
 import type { ComposeService, Mount } from './service.js';
@@ -33,6 +34,8 @@ export class ServiceContainer {
   /** What the image's entrypoint has started, and the variables that it saw. Undefined if it does not run. */
   entered: { words: readonly string[]; variables: ReadonlyMap<string, string> } | undefined;
   readonly mounts: readonly Mount[];
+  /** The texts that its servers read as an ACL file. */
+  readonly aclTexts = new Set<string>();
   private readonly written = new Map<string, string>();
   private readonly directory: string;
   private scripts = 0;
@@ -63,12 +66,24 @@ export class ServiceContainer {
       if (inner === '' && content !== undefined) return content;
       if (source === undefined || inner.startsWith('..')) continue;
       const file = join(source, inner);
-      if (!isFile(file)) continue;
-      const value = readSmallFile(file);
-      this.service.outsideValues.add({ value, origin: relative('.', file) });
-      return value;
+      if (isFile(file)) return this.service.readFile(file);
     }
     return undefined;
+  }
+
+  /** The files of the project that match a pattern, as sorted paths in the container. */
+  find(pattern: string): string[] {
+    const absolute = posix.resolve(this.directory, pattern);
+    const inDirectories = this.mounts.flatMap(({ source, target }) => {
+      const inner = posix.relative(target, absolute);
+      if (source === undefined || inner.startsWith('..')) return [];
+      return expandGlob(join(source, inner), () => {}).map((file) =>
+        posix.join(target, relative(source, file).replaceAll(sep, '/')),
+      );
+    });
+    const single = [...this.written.keys(), ...this.mounts.map(({ target }) => target)];
+    const all = new Set([...inDirectories, ...single.filter((one) => isPathMatch(absolute, one))]);
+    return [...all].filter((path) => this.read(path) !== undefined).sort();
   }
 
   private follow({ words: all, input, isAlternative, output }: ShellCommand): void {
@@ -87,7 +102,7 @@ export class ServiceContainer {
     const [first = '', second = ''] = operands;
     if (program === 'for') this.variables.set(first, UNKNOWN);
     if (program === 'cp') this.write(second, this.read(first));
-    if (output) this.write(output.path, input ?? this.outputOf(program, operands), output.appends);
+    if (output) this.write(output.path, input ?? this.outputOf(program, args), output.appends);
     const script = path.endsWith('.sh')
       ? (this.read(path) ?? this.read(`/usr/local/bin/${path}`))
       : undefined;
@@ -133,11 +148,15 @@ export class ServiceContainer {
   }
 
   /** What the commands print that scripts use to write a configuration file. */
-  private outputOf(program: string, operands: readonly string[]): string | undefined {
-    if (program === 'echo') return `${operands.join(' ').replaceAll('\\n', '\n')}\n`;
-    if (program === 'printf') return printf(operands);
-    if (!['cat', 'sed', 'envsubst'].includes(program)) return undefined;
-    if (program === 'cat' && operands.length > 1) return undefined;
+  private outputOf(program: string, args: readonly string[]): string | undefined {
+    if (program === 'echo') return echo(args);
+    if (program === 'printf') return printf(args.slice(args[0] === '--' ? 1 : 0));
+    const operands = args.filter((word) => !/^-\w+$/.test(word));
+    if (program === 'cat') {
+      const texts = operands.map((path) => this.read(path));
+      return texts.length === 0 || texts.includes(undefined) ? undefined : texts.join('');
+    }
+    if (program !== 'sed' && program !== 'envsubst') return undefined;
     const text = this.read(operands.at(-1) ?? '');
     return text && program === 'envsubst'
       ? interpolate(text, (name) => this.variables.get(name))
@@ -154,10 +173,27 @@ export class ServiceContainer {
   }
 }
 
+function echo(args: readonly string[]): string {
+  const start = [...args, ''].findIndex((word) => !/^-[neE]+$/.test(word));
+  const flags = args.slice(0, start).join('');
+  const text = args.slice(start).join(' ') + (flags.includes('n') ? '' : '\n');
+  return flags.includes('E') ? text : unescaped(text);
+}
+
 /** The format is repeated until it has used all values. */
 function printf([format = '', ...values]: readonly string[]): string {
+  const count = values.length;
+  const fill = (_: string, letter: string) => {
+    const value = letter === '%' ? '%' : (values.shift() ?? '');
+    return letter === 'b' ? unescaped(value) : value;
+  };
   let text = '';
-  do text += format.replaceAll('\\n', '\n').replace(/%[sd]/g, () => values.shift() ?? '');
-  while (values.length > 0 && /%[sd]/.test(format));
+  do text += unescaped(format).replace(/%([sdb%])/g, fill);
+  while (values.length > 0 && values.length < count);
   return text;
+}
+
+/** `\c` ends the output. */
+function unescaped(text: string): string {
+  return text.replace(/\\([nt]|c.*)/gs, (_, rest: string) => ({ n: '\n', t: '\t' })[rest] ?? '');
 }

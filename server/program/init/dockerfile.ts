@@ -1,7 +1,7 @@
 /** Reads what the Dockerfile of a service adds to its base image. */
 import { basename, posix, resolve } from 'node:path';
 import { interpolate } from '../../project/env-syntax.js';
-import { isFile, readSmallFile } from '../../project/small-files.js';
+import { isFile } from '../../project/small-files.js';
 import type { ComposeService, Mount } from './service.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';
 
@@ -60,7 +60,7 @@ export function readDockerfile(service: ComposeService): Dockerfile {
 function instructionsOf(service: ComposeService, context: string): Instruction[] {
   const path = resolve(context, service.text('build', 'dockerfile') || 'Dockerfile');
   const text =
-    service.text('build', 'dockerfile_inline') || (isFile(path) ? readSmallFile(path) : '');
+    service.text('build', 'dockerfile_inline') || (isFile(path) ? service.readFile(path) : '');
   if (text === '') service.notes.add(`its Dockerfile was not found, ${CHECK_SETTINGS}`);
   const joined = text.replace(/^[ \t]*(#.*)?\n/gm, '').replace(/\\[ \t]*\n/g, '');
   const lines = joined.matchAll(/^[ \t]*(\w+)[ \t]+(.*)/gm);

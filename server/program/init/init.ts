@@ -12,6 +12,9 @@ import { candidatesIn, commandsFor } from './next-steps.js';
 import { groupNotes } from './notes.js';
 import { translate } from './translate.js';
 
+const CALLS_DOCKER =
+  'These scripts use containers, so the command below avoids them. Start any other services yourself:';
+
 /**
  * @param args - The arguments after `init`.
  * @returns The exit code.
@@ -50,13 +53,13 @@ async function writeProjectFile(
     throw new Error(`${PROJECT_FILE} already exists. Move or delete it first`);
   const input = given.includes('-') ? await readInput() : undefined;
   const project = new ComposeProject(given, process.cwd(), process.env, { envFiles, input });
-  const { found, json, notes, passwordOrigins } = await translate(project);
+  const { found, invented, json, notes, sources } = await translate(project);
   const files = [...project.files.keys()]
     .map((path) => relative('.', path).replace(/^-$/, 'standard input'))
     .join(', ');
   printSection(`Found in ${files}:`, found);
   printSection('Not translated, or changed:', groupNotes(notes));
-  const { program, test } = commandsFor('.', found.length > 0);
+  const { omitted, program, test } = commandsFor('.', found.length > 0);
   if (found.length === 0) {
     const reason = files
       ? `Found no Redis or Valkey server in ${files}`
@@ -67,16 +70,20 @@ async function writeProjectFile(
       'Other files have a server. To read one, run:',
       others.map((path) => `${program} init ${quote([path])}`),
     );
+    printSection(CALLS_DOCKER, omitted);
     printSection('For one server with the default settings, exec needs no file:', [test]);
     return 1;
   }
   writeFileSync(PROJECT_FILE, json, { flag: 'wx' });
-  printSection(`Wrote ${PROJECT_FILE}. Stop those containers, and run:`, [test]);
-  for (const origin of passwordOrigins) {
-    process.stderr.write(
-      `valkey-ts: warning: a password was copied from ${origin}. If it is secret, do not commit ${PROJECT_FILE}\n`,
-    );
-  }
+  process.stdout.write(`Wrote ${PROJECT_FILE}.\n`);
+  printSection('Each run reads its secrets from:', sources);
+  printSection(
+    'Some secrets cannot be read where the container gets them. Set these in .env or in the environment:',
+    [...invented].map(([name, meaning]) => `${name}: ${meaning}`),
+  );
+  printSection(CALLS_DOCKER, omitted);
+  printSection('Stop those containers. For development, run:', [`${program} up`]);
+  printSection('For the tests, run:', [test]);
   return 0;
 }
 

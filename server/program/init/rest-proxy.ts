@@ -83,7 +83,7 @@ function addToken(
 }
 
 /** Without their users. */
-export function restTokensIn(config: ServerEntry['config']): string[] {
+function restTokensIn(config: ServerEntry['config']): string[] {
   return config['rest-token']?.split(' ').filter((_, i) => i % 2 === 0) ?? [];
 }
 

@@ -7,7 +7,7 @@ import {
   type OutsideValue,
   readEnvFile,
 } from '../../project/env-syntax.js';
-import { isFile } from '../../project/small-files.js';
+import { isFile, readSmallFile } from '../../project/small-files.js';
 import { composeWords } from './shell.js';
 import { asList, asMap, REPLACES, type YamlMap } from './yaml-file.js';
 
@@ -16,6 +16,8 @@ export interface ComposeScope {
   readonly document: YamlMap;
   readonly directory: string;
   readonly variables: ComposeVariables;
+  /** Whether it came from standard input. */
+  readonly isInput: boolean;
   /** Whether Compose has already looked up the names that have no value. */
   readonly isResolved: boolean;
 }
@@ -42,8 +44,14 @@ export class ComposeService {
   readonly notes: Set<string>;
   /** The required variables that are not set. */
   readonly missing = new Set<string>();
-  /** For the warning about copied passwords. */
+  /** The texts that were read from its Compose files, which may be written to the project file. */
+  readonly ownTexts = new Set<string>();
+  /** The variables and files that were read for it. */
   readonly outsideValues = new Set<OutsideValue>();
+  /** Values that its container may have without reading them. */
+  readonly offeredValues = new Set<OutsideValue>();
+  /** The first line of an `env_file` that Compose rejects. */
+  rejection: Error | undefined;
   /** The names that other services give it in `links`. */
   readonly linkAliases: string[] = [];
   private readonly definitions: readonly Scoped[];
@@ -144,10 +152,12 @@ export class ComposeService {
       const file = this.textOf(item) || this.textOf(item, 'path');
       const path = resolve(item.scope.directory, file);
       const outer = (name: string) => this.lookUp(name, item.scope) ?? given.get(name);
-      if (isFile(path)) readEnvFile(path, inFiles, outer, this.textOf(item, 'format') === 'raw');
-      else this.notes.add(`the env_file ${file} is missing`);
+      if (isFile(path)) {
+        const rejection = readEnvFile(path, inFiles, outer, this.textOf(item, 'format') === 'raw');
+        this.rejection ??= rejection;
+      } else this.notes.add(`the env_file ${file} is missing`);
     }
-    for (const variable of inFiles.values()) this.outsideValues.add(variable);
+    for (const variable of inFiles.values()) this.offeredValues.add(variable);
     const names = new Set([...inFiles.keys(), ...given.keys()]);
     return [...names].map((name) => [
       name,
@@ -173,6 +183,14 @@ export class ComposeService {
     const unique = new Map(all.map((mount) => [posix.resolve(mount.target), mount]));
     // Docker mounts a directory before what is inside it.
     return [...unique.values()].sort((a, b) => a.target.length - b.target.length);
+  }
+
+  /** Reads a file of the host, which may have its secrets. */
+  readFile(path: string): string {
+    const text = readSmallFile(path);
+    if (![...this.outsideValues].some((one) => one.path === path && one.env === undefined))
+      this.outsideValues.add({ value: text.trim(), path });
+    return text;
   }
 
   private declaredFiles(key: string, directory: string): Mount[] {
@@ -207,14 +225,15 @@ export class ComposeService {
       const shown = /^[A-Z_]+$|_/.test(name) ? `the variable ${name}` : 'a variable';
       this.notes.add(`${shown} is not set, and is read as empty`);
     };
-    return typeof text === 'string'
-      ? interpolate(text, (name) => this.lookUp(name, scope), onMissing)
-      : '';
+    if (typeof text !== 'string') return '';
+    if (!scope.isInput) this.ownTexts.add(text);
+    return interpolate(text, (name) => this.lookUp(name, scope), onMissing);
   }
 
   private lookUp(name: string, { variables }: ComposeScope): string | undefined {
     const variable = variables.get(name);
-    if (variable !== undefined) this.outsideValues.add(variable);
+    if (variable?.env !== undefined) this.outsideValues.add(variable);
+    else if (variable !== undefined) this.ownTexts.add(variable.value);
     return variable?.value;
   }
 }

@@ -1,19 +1,22 @@
 /** Turns the configuration of a node into the options of a server, without what `exec` would reject. */
-import { byteString } from '../../../protocol/bytes/bytes.js';
+import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
 import { Config } from '../../config/config.js';
+import { parameterWords } from '../../config/file.js';
 import { InvalidSetting } from '../../config/parameters/parameter.js';
 import { PARAMETERS, type ParameterName, parameterNamed } from '../../config/parameters/table.js';
-import { translated } from '../../config/redis-settings.js';
+import { OF_REDIS, translated } from '../../config/redis-settings.js';
 import type { ServerOptions } from '../../in-process/options.js';
 import { createServer } from '../../index.js';
 import { type BuiltInModuleName, builtInNamed } from '../../modules/names.js';
 import { UNKNOWN } from '../../project/env-syntax.js';
+import { asOneWord } from '../../project/value-sources.js';
 import type { ComposeNode } from './nodes.js';
 
 export interface NodeSettings {
   readonly modules: readonly BuiltInModuleName[];
   readonly config: Record<string, string>;
-  readonly users: Record<string, string>;
+  /** The rules of each user. A password may have spaces. */
+  readonly users: Record<string, readonly string[]>;
 }
 
 /** These become addresses, modules and the topology. */
@@ -23,6 +26,7 @@ const CONTAINER_ONLY = [
   /^(bind|protected-mode|unixsocket|tcp-backlog|cluster-port|cluster-preferred-|\w+-announce-)/,
   /^(daemonize|supervised|io-threads|oom-score-|log|syslog-|always-show-logo|(set-)?proc-title)/,
 ];
+const DIRECTIVE = /^(user|role|rename-command|(json|bf|search|timeseries|sketches)\.[a-z-]+)$/;
 const INVALID = 'invalid or unsupported settings';
 
 export async function settingsOf(node: ComposeNode): Promise<NodeSettings> {
@@ -37,15 +41,24 @@ export async function settingsOf(node: ComposeNode): Promise<NodeSettings> {
     const reason =
       reasonToOmit(name, values) ??
       ((await add(node, settings, name, values)) ? undefined : INVALID);
-    // In `--requirepass=secret`, the value is part of the name.
-    if (reason)
-      omitted.set(
-        reason,
-        (omitted.get(reason) ?? new Set<string>()).add(name.replace(/[^\w.-].*/s, '')),
-      );
+    if (reason === undefined) continue;
+    omitted.set(reason, (omitted.get(reason) ?? new Set<string>()).add(shownName(name)));
+    // Without its line, this user could do everything.
+    if (name === 'user' && values[0] === 'default') {
+      settings.users.default = ['off'];
+      notes.add('the rules of its user default, which is therefore off');
+    }
   }
   for (const [reason, names] of omitted) notes.add(`${reason}: ${[...names].join(', ')}`);
   return settings;
+}
+
+/** Any other word may be a password that has ended up on a line of its own. */
+function shownName(given: string): string {
+  // In `--requirepass=secret`, the value is part of the name.
+  const name = given.replace(/[^\w.-].*/s, '');
+  const isKnown = parameterNamed(name) || OF_REDIS.includes(name) || DIRECTIVE.test(name);
+  return isKnown ? name : 'an unknown name';
 }
 
 function reasonToOmit(name: string, values: readonly string[]): string | undefined {
@@ -70,7 +83,7 @@ async function add(
   if (parameter !== undefined) return addParameter(config, parameter, values);
   const [first = '', ...rest] = values;
   let added: ServerOptions;
-  if (name === 'user') added = { users: { [first]: rest.join(' ') } };
+  if (name === 'user') added = { users: { [first]: rest.map(asOneWord).join(' ') } };
   else if (name.includes('.')) added = { config: { [name]: values.join(' ') } };
   else if (name === 'rename-command' && rest[0] === '') {
     added = {
@@ -89,7 +102,7 @@ async function add(
   if (server === null) return false;
   await server.close();
   Object.assign(config, added.config);
-  Object.assign(users, added.users);
+  if (name === 'user') users[first] = rest;
   return true;
 }
 
@@ -99,11 +112,13 @@ function addParameter(
   values: readonly string[],
 ): boolean {
   const trial = new Config();
-  const { accumulates, manyWords, since } = trial.parameterOf(name);
-  if (since === 'valkey-ts' || (!manyWords && values.length !== 1)) return false;
-  const given = manyWords ? values.join(' ').replace(/^(""|'')$/, '') : (values[0] as string);
-  const adds = accumulates || name === 'client-output-buffer-limit';
-  const text = adds && given !== '' && config[name] ? `${config[name]} ${given}` : given;
+  const { manyWords, since } = trial.parameterOf(name);
+  const earlier = config[name] ?? '';
+  const words = parameterWords(name, values.map(byteString), () => byteString(earlier));
+  if (since === 'valkey-ts' || words === null || (!manyWords && words.length !== 1)) return false;
+  const given = fromByteString(words.join(' '));
+  // Each line has the limits of some classes only.
+  const text = name === 'client-output-buffer-limit' ? `${earlier} ${given}`.trim() : given;
   try {
     trial.override(name, byteString(text));
   } catch (error) {

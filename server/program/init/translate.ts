@@ -1,12 +1,14 @@
 /** Translates a Compose project into the text of `valkey-ts.config.json`, and a report. */
 
+import { orElse } from '../../project/env-paths.js';
 import { UNKNOWN } from '../../project/env-syntax.js';
-import type { ComposeProject } from './compose-project.js';
+import { ComposeProject } from './compose-project.js';
 import { ServiceContainer } from './container.js';
 import { entriesOf, type ServerEntry } from './entries.js';
 import { nodesOf } from './nodes.js';
 import { publishedBy } from './ports.js';
-import { addRestProxies, isRestProxy, restTokensIn } from './rest-proxy.js';
+import { addRestProxies, isRestProxy } from './rest-proxy.js';
+import { SecretSources } from './secrets.js';
 import type { ComposeService } from './service.js';
 import { groupsOf, type NodeGroup } from './topology.js';
 
@@ -16,13 +18,15 @@ export interface ComposeTranslation {
   readonly found: readonly string[];
   /** What was left out or changed. */
   readonly notes: readonly string[];
-  /** The sources of the copied passwords that are not in a Compose file. */
-  readonly passwordOrigins: readonly string[];
+  /** The servers with their secrets, which `json` may only name. */
+  readonly servers: readonly ServerEntry[];
+  /** The variables and files that `json` names. */
+  readonly sources: readonly string[];
+  /** The variables among them that do not exist yet, and what each stands for. */
+  readonly invented: ReadonlyMap<string, string>;
 }
 
 export const LOOKS_RELATED = /redis|valkey|sentinel|keydb|dragonfly/i;
-/** A shorter value is probably part of a password by chance. */
-const MIN_PASSWORD_PART = 4;
 
 /** @throws {Error} When a file is unreadable, or a server requires a variable that is not set. */
 export async function translate(project: ComposeProject): Promise<ComposeTranslation> {
@@ -46,7 +50,8 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
   const entries = await entriesOf(groupsOf(nodes, containers), published);
   addRestProxies(proxies, networkOf, entries, published);
   for (const service of servers) {
-    const { missing, name, notes } = service;
+    const { missing, name, notes, rejection } = service;
+    if (rejection) throw rejection;
     if (missing.size > 0 && nodes.some((node) => node.service === service))
       throw new Error(
         `The service ${name} requires ${[...missing].join(', ')}. Set it in .env or in the environment`,
@@ -56,19 +61,34 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
   }
   for (const { mounts, service } of containers)
     if (mounts.some(({ target }) => /\/data\/?$/.test(target)))
-      service.notes.add('its data volume; exec --dir keeps data between runs');
+      service.notes.add('its data volume; up keeps the data in .valkey instead');
+  const originals = project.hasInput ? orElse([], () => containersOnDisk(project)) : [];
+  const secrets: SecretSources[] = [];
+  const described = [...entries].map(([group, entry]) => {
+    const own = [...group.nodes, ...group.sentinels].map(({ container }) => container);
+    const names = new Set([...own, ...proxies].map(({ service }) => service.name));
+    const onDisk = originals.filter(({ service }) => names.has(service.name));
+    const sources = new SecretSources(project, [...new Set([...own, ...proxies, ...onDisk])]);
+    secrets.push(sources);
+    return sources.describe(entry);
+  });
   return {
-    json: `${JSON.stringify({ listen: true, programs: true, defaults: true, servers: [...entries.values()] }, withoutEmpty, 2)}\n`,
+    json: `${JSON.stringify({ listen: true, programs: true, defaults: true, servers: described }, withoutEmpty, 2)}\n`,
     found: [...entries].map(([group, entry]) => summaryOf(group, entry)),
     notes: [
       ...project.notes,
       ...[...stopped].map(({ name }) => `${name}: its scale is 0, so it is left out`),
       ...notesOf(containers, servers).map((note) => note.replaceAll(UNKNOWN, '?')),
     ],
-    passwordOrigins: [
-      ...new Set([...entries].flatMap(([group, entry]) => passwordOrigins(group, entry, proxies))),
-    ],
+    servers: [...entries.values()],
+    sources: [...new Set(secrets.flatMap(({ named }) => [...named]))],
+    invented: new Map(secrets.flatMap(({ invented }) => [...invented])),
   };
+}
+
+/** Standard input does not tell where a password came from, but the files that it was made from do. */
+function containersOnDisk({ cwd, env }: ComposeProject): ServiceContainer[] {
+  return new ComposeProject([], cwd, env).services.map((one) => new ServiceContainer(one));
 }
 
 function withoutEmpty(_key: string, value: unknown): unknown {
@@ -109,28 +129,4 @@ function notesOf(
       names.set(note, [...(names.get(note) ?? []), service.name]);
   }
   return [...names].map(([note, services]) => `${services.join(', ')}: ${note}`);
-}
-
-function passwordOrigins(
-  group: NodeGroup,
-  { config, sentinel, users }: ServerEntry,
-  proxies: readonly ServiceContainer[],
-): string[] {
-  const ofUsers = Object.values(users).flatMap((rules) => rules.match(/(?<=>)\S+/g) ?? []);
-  const passwords = [
-    config.requirepass,
-    config.primaryauth,
-    sentinel?.config.requirepass,
-    ...ofUsers,
-    ...restTokensIn(config),
-  ];
-  const isSource = (value: string) =>
-    passwords.some(
-      (one) =>
-        one && (value.includes(one) || (value.length >= MIN_PASSWORD_PART && one.includes(value))),
-    );
-  return [...servicesOf(group), ...proxies.map(({ service }) => service)]
-    .flatMap(({ outsideValues }) => [...outsideValues])
-    .filter(({ value }) => isSource(value))
-    .map(({ origin }) => origin);
 }

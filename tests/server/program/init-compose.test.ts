@@ -5,7 +5,7 @@ import { local, redis, translated } from '../../helpers/compose.js';
 const WITH_VARIABLES = { db: redis(1, { command: ['--requirepass', `\${A:-none}/\${B:-none}`] }) };
 const bitnami = (more) => ({ db: redis(1, { image: 'bitnami/redis', ...more }) });
 const passwordOf = async (...args: Parameters<typeof translated>) =>
-  (await translated(...args)).server.config?.requirepass;
+  (await translated(...args)).plain[0].config.requirepass;
 
 t.test('the variables come from the files that Compose reads', async (t) => {
   const files = {
@@ -160,12 +160,12 @@ ARG WORD=usual
 ENV ONE=$WORD \\
   # a comment
   TWO='$WORD'
-CMD redis-server --requirepass "$ONE,$TWO,$WORD"
+CMD redis-server --primaryuser "$ONE,$TWO,$WORD"
 FROM base AS own
 ENTRYPOINT ["redis-server"]
-CMD ["--requirepass", "own"]
+CMD ["--primaryuser", "own"]
 FROM own AS bare
-ENTRYPOINT ["redis-server", "--requirepass", "bare"]
+ENTRYPOINT ["redis-server", "--primaryuser", "bare"]
 FROM node:20 AS web`;
   const cases = [
     [{}, undefined],
@@ -173,12 +173,12 @@ FROM node:20 AS web`;
     [{ target: 'base', args: ['TAG=6.2', 'WORD'] }, 'redis@6.2 shell,$WORD,'],
     [{ target: 'own', args: { TAG: '7.0', OTHER: null } }, 'redis@7.0 own'],
     [{ target: 'bare' }, 'redis@7.4 bare'],
-    [{ dockerfile_inline: 'FROM redis:6.2\nCMD ["--requirepass", "inline"]' }, 'redis@6.2 inline'],
+    [{ dockerfile_inline: 'FROM redis:6.2\nCMD ["--primaryuser", "inline"]' }, 'redis@6.2 inline'],
   ];
   for (const [build, expected] of cases) {
     const files = { 'sub/Dockerfile': Dockerfile, 'compose.override.yaml': { db: { build } } };
     const { server } = await translated(t, { db: { build: 'sub' } }, files, { WORD: 'shell' });
-    t.equal(server && `${server.emulate} ${server.config.requirepass}`, expected);
+    t.equal(server && `${server.emulate} ${server.config.primaryuser}`, expected);
   }
 });
 
@@ -264,4 +264,18 @@ t.test('a small project cannot repeat a long text without limit', async (t) => {
     { a: { env_file: 'long' }, ...heirs },
   ])
     await t.rejects(translated(t, compose, { long: `#${long}` }), /expands to more than 20 MB/);
+});
+
+t.test('a line of an env file that Compose rejects is named by its number', async (t) => {
+  const lines = [
+    ...[';A=secret', '// A=secret', 'B secret\n', 'set A=secret', 'B="x" secret!', "B='secret"],
+    ...[`B=\${secret`, `B=\${NONE:?secret}`, Buffer.from('A=secret\r\n', 'utf16le').toString()],
+  ];
+  for (const line of lines) {
+    const text = `A="1\n2"\n${line}`;
+    await t.rejects(translated(t, WITH_VARIABLES, { '.env': text }), /\.env: line 3: (?!.*secret)/);
+    await t.rejects(translated(t, bitnami({ env_file: 'f' }), { f: text }), /f: line 3: /);
+  }
+  const odd = '[part]\n---\nexport\né=1\n=2\nB\tC=3\nexport  A = "x"y\nD E';
+  t.equal(await passwordOf(t, WITH_VARIABLES, { '.env': odd }), 'x/none');
 });

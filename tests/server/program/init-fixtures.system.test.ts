@@ -17,7 +17,7 @@ const CLIENT = `
   socket.once('data', (reply) => { console.log(/PONG|NOAUTH/.test(reply)); socket.destroy(); }).write('PING\\r\\n');`;
 
 /** Compose has resolved everything in its output, so `init` must make the same of that. */
-async function compareWithCompose(t, { cwd, env, json, options, project }: Fixture) {
+async function compareWithCompose(t, { cwd, env, options, project, servers }: Fixture) {
   const { envFiles = [], given = [], isInvalid = false } = options;
   const args = [
     ...given.map((one) => `--file=${one}`),
@@ -37,12 +37,12 @@ async function compareWithCompose(t, { cwd, env, json, options, project }: Fixtu
   const services = Object.fromEntries(names.map((name) => [name, resolved.services[name]]));
   const input = JSON.stringify({ ...resolved, services });
   const expected = await translate(new ComposeProject(['-'], cwd, {}, { input }));
-  t.strictSame(JSON.parse(json), JSON.parse(expected.json), 'the same as through Compose');
+  t.strictSame(servers, expected.servers, 'the same as through Compose');
 }
 
 const layouts = new Set<string>();
 /** Runs each layout of local ports once. */
-async function reachAsWithoutFile(t, { cwd, json }: Fixture) {
+async function reachAsWithoutFile(t, { cwd, env, json }: Fixture) {
   const { defaults, servers } = JSON.parse(json);
   const layout = JSON.stringify(json.match(/"(localhost:\d+|shards|sentinel)"/g));
   if (!defaults || !servers || layouts.has(layout) || layouts.size === MAX_LAYOUTS) return;
@@ -57,7 +57,11 @@ async function reachAsWithoutFile(t, { cwd, json }: Fixture) {
     ...OWN_NETWORK,
     ...exec('--', 'sh', '-c', script, process.execPath, CLIENT),
   ];
-  const { stderr, stdout } = spawnSync(file, args, { cwd, env: { PATH }, encoding: 'utf8' });
+  const { stderr, stdout } = spawnSync(file, args, {
+    cwd,
+    env: { PATH, ...env },
+    encoding: 'utf8',
+  });
   t.equal(stdout, 'true\ntrue\n', `clients get in as they do without a file ${stderr}`);
 }
 

@@ -111,7 +111,7 @@ t.test('what a script may change is reported, without its words', async (t) => {
     `: \${WORD:=secret}; ${server}`,
     'set -- --requirepass secret; redis-server "$@"',
     'redis-server --requirepass a;secret',
-    'echo a > a; echo b > b; cat a b > c; echo "hz 5" >> c; redis-server c',
+    'echo a > a; echo b > b; sort a b > c; echo "hz 5" >> c; redis-server c',
     '/unknown.sh redis-server',
     'redis-server & redis-cli config set requirepass secret',
   ];

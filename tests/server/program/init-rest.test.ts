@@ -1,5 +1,4 @@
 /** `init` and Upstash's proxy, serverless-redis-http. */
-import { basename } from 'node:path';
 import t from 'tap';
 import { redis, translated } from '../../helpers/compose.js';
 
@@ -18,7 +17,6 @@ const proxy = (environment = variables(), more = {}) => ({
 });
 const restOf = ({ servers }) =>
   servers.map(({ config = {} }) => [config['http-port'], config['rest-token']]);
-const originsOf = ({ passwordOrigins }) => passwordOrigins.map((path) => basename(path));
 const USUAL = ['8100', 'token-1 default'];
 const NONE = [undefined, undefined];
 
@@ -54,15 +52,15 @@ t.test("in another service's network, localhost is that service", async (t) => {
   t.strictSame(restOf(await translated(t, { store, other, srh })), [NONE, USUAL]);
 });
 
-t.test('a token from outside the Compose file is copied with a warning', async (t) => {
+t.test('a token from outside the Compose file is named by its source', async (t) => {
   const files = { '.env': 'TOKEN=token-1', 'srh.env': 'SRH_TOKEN=token-1' };
   const forms = {
-    '.env': proxy(variables(undefined, '$TOKEN')),
+    $TOKEN: proxy(variables(undefined, '$TOKEN')),
     'srh.env': proxy({ ...variables(), SRH_TOKEN: undefined }, { env_file: 'srh.env' }),
   };
   for (const [origin, srh] of Object.entries(forms)) {
     const result = await translated(t, { store, srh }, files);
-    t.strictSame([restOf(result), originsOf(result)], [[USUAL], [origin]]);
+    t.strictSame([restOf(result), result.sources], [[USUAL], [origin]]);
   }
 });
 
@@ -82,7 +80,8 @@ t.test('a token file may have several tokens, users and servers', async (t) => {
     ['8100', 'token-1 default token-2 reader'],
     ['8079', 'token-3 default'],
   ]);
-  t.strictSame(originsOf(result), ['tokens.json']);
+  t.strictSame(result.sources, ['srh/tokens.json']);
+  t.notMatch(result.json, /token-\d/);
   t.strictSame(result.notes, [
     'srh: use http://localhost:8079 for other, as each server has one REST port',
   ]);

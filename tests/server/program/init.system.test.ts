@@ -28,16 +28,19 @@ t.test('exec serves what init has written', async (t) => {
       environment: ['SRH_MODE=env', 'SRH_TOKEN=token', 'SRH_CONNECTION_STRING=redis://:$PW@locked'],
     },
   };
-  const { run } = project(t, {
+  const { cwd, run } = project(t, {
     'docker-compose.yml': { services },
     '.env': 'PW=sesame',
     'package.json': { scripts: { test: 'jest' } },
   });
   const { code, stderr, stdout } = await run(INIT);
   t.equal(code, 0);
-  t.matchStrict(stdout, /locked: redis@7.4 at .*container: dir\n.*valkey-ts exec -- npm test\n$/s);
-  t.matchStrict(stderr, /a password was copied from \.env/);
-  t.notOk((stdout + stderr).includes('sesame'));
+  t.matchStrict(
+    stdout,
+    /locked: redis@7.4 at .*container: dir\n.*npx valkey-ts up\n.*\n {2}npx valkey-ts exec -- npm test\n$/s,
+  );
+  t.matchStrict(stdout, /reads its secrets from:\n {2}\$PW\n/);
+  t.notOk((stdout + stderr + readFileSync(join(cwd, FILE))).includes('sesame'));
   const requests = [
     [port, 'AUTH', 'sesame'],
     [port + 1, 'SET', 'k', 'v'],
@@ -56,6 +59,10 @@ t.test('exec serves what init has written', async (t) => {
     `-MOVED 12182 127.0.0.1:${port + 6}`,
     '{"result":"OK"}',
   ]);
+  rmSync(join(cwd, '.env'));
+  const missing = { code: 1, stderr: /requirepass: the variable PW is not set/ };
+  t.matchStrict(await run(exec('--', 'true')), missing);
+  t.matchStrict(await run(['node', '--import=valkey-ts/register', '-e', '']), missing);
 });
 
 t.test('init writes nothing after an error, and never overwrites', async (t) => {
@@ -119,13 +126,16 @@ t.test('a file without the key defaults adds no variable and no address', async 
 });
 
 t.test('init reads standard input and --env-file', async (t) => {
-  const db = { image: 'redis', command: '--requirepass $A$B$$C' };
+  const db = { image: 'redis', command: '--requirepass $A$B' };
   const { cwd, start } = project(t, { '.env': 'A=wrong', a: 'A=1', b: 'B=2' });
   const child = start([...INIT, '--env-file', 'a', '--env-file=b', '-']);
   child.stdin.end(JSON.stringify({ services: { db } }));
   t.strictSame(await once(child, 'exit'), [0, null]);
   t.strictSame(JSON.parse(readFileSync(join(cwd, FILE), 'utf8')).servers[0].config, {
-    requirepass: '12$C',
+    requirepass: [
+      { env: 'A', file: 'a' },
+      { env: 'B', file: 'b' },
+    ],
   });
 });
 

@@ -26,7 +26,7 @@ t.test('variables are interpolated as in Compose', async (t) => {
     );
 });
 
-t.test('a password from .env is copied exactly, and its origin is named', async (t) => {
+t.test('a password from .env is read exactly', async (t) => {
   const services = { db: redis(1, { command: ['--requirepass', `\${PW:-usual}`] }) };
   const cases = [
     ['PW=pa#ss # why', 'pa#ss'],
@@ -34,14 +34,14 @@ t.test('a password from .env is copied exactly, and its origin is named', async 
     [`X=é\r\nPW="\${X}\\"q"`, 'é"q'],
   ];
   for (const [text, requirepass] of cases) {
-    const { passwordOrigins, report, server } = await translated(t, services, { '.env': text });
+    const { report, server, written } = await translated(t, services, { '.env': text });
     t.strictSame(server.config, { requirepass });
-    t.matchStrict(passwordOrigins, [/\.env$/]);
+    t.strictSame(written[0].config, { requirepass: { env: 'PW' } });
     t.notOk(report.includes(requirepass));
   }
   const fromShell = await translated(t, services, { '.env': 'PW=file' }, { PW: 'shell' });
   t.equal(fromShell.server.config.requirepass, 'shell');
-  t.strictSame((await translated(t, services)).passwordOrigins, []);
+  t.strictSame((await translated(t, services)).written[0].config, { requirepass: 'usual' });
 });
 
 t.test('only the variables of a server need to be set', async (t) => {
@@ -187,7 +187,7 @@ t.test('what is left out is named, without its value', async (t) => {
     'db: settings that concern only the container: dir, bind',
     'db: TLS, so it accepts only plain connections: tls-port',
     'db: invalid or unsupported settings: maxmemory, user, requirepass',
-    'db: its data volume; exec --dir keeps data between runs',
+    'db: its data volume; up keeps the data in .valkey instead',
   ]);
 });
 
@@ -309,4 +309,24 @@ t.test('bad input is rejected', async (t) => {
     [{ a: { extends: 'b' }, b: { extends: 'a' } }, /cycle/],
   ];
   for (const [compose, message] of cases) await t.rejects(translated(t, compose), message);
+});
+
+t.test('echo, printf and cat write what a shell would', async (t) => {
+  const scripts = [
+    'echo -n "requirepass " > c; echo -pw% >> c',
+    'echo -ne "hz 5\\nrequirepass -" > c; echo "pw\\c" >> c; echo % >> c',
+    'printf -- "requirepass %s%%" -pw > c',
+    'printf "requirepass " > a; echo -pw% > b; cat a b > c',
+  ];
+  for (const script of scripts) {
+    const db = redis(1, { command: ['sh', '-c', `${script}; redis-server c`] });
+    t.equal((await translated(t, { db })).server.config.requirepass, '-pw%', script);
+  }
+});
+
+t.test('a default user whose rules cannot be translated is off', async (t) => {
+  const db = redis(1, { command: '--user default on nopass +unknown' });
+  const { report, server } = await translated(t, { db });
+  t.strictSame(server.users, { default: 'off' });
+  t.matchStrict(report, /user default, which is therefore off/);
 });

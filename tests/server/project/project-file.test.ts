@@ -97,3 +97,52 @@ t.test('a mistake is reported with the file and the key, and without a password'
     t.ok(message.startsWith(`Cannot use ${path}: `) && !message.includes('secret'), message);
   }
 });
+
+t.test('a value may name its source', async (t) => {
+  const root = temporaryFolder(t);
+  mkdirSync(join(root, 'sub'));
+  const files = {
+    '.env': 'A=file\nB=b\n;B=former\nSPACE=x +@all',
+    'db.env': 'A=db-$B',
+    'bad.env': 'A=1\n;hidden',
+    word: '\ufeffhidden é\r\n',
+    conf: 'requirepass old\r\nRequirePass "a\\x20b"\r\n# requirepass no\r\nuser app on \'>p\'',
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
+  const serverOf = (server) => {
+    writeFileSync(join(root, 'valkey-ts.config.json'), JSON.stringify({ servers: [server] }));
+    return findProjectFile(join(root, 'sub'), { A: 'shell', EMPTY: '' }).servers[0];
+  };
+  const passwordOf = (requirepass) =>
+    serverOf({ config: { requirepass } }).options.config.requirepass;
+  const rulesOf = (app) => serverOf({ users: { app } }).options.users.app;
+  const values = [
+    [`\${A}`, `\${A}`],
+    [[{ env: 'A' }, '-', { env: 'B' }, { env: 'EMPTY' }], 'shell-b'],
+    [{ env: 'A', file: 'db.env' }, 'db-b'],
+    [{ file: 'word' }, 'hidden é'],
+    [{ file: 'conf', directive: 'requirepass' }, 'a b'],
+    [{ env: 'A', match: 's(h.)' }, 'he'],
+  ];
+  for (const [value, expected] of values) t.equal(passwordOf(value), expected);
+  t.equal(rulesOf({ file: 'conf', directive: 'user app' }), 'on >p');
+  t.equal(rulesOf({ file: 'conf', aclUser: 'app' }), "on '>p'");
+  t.matchStrict(rulesOf(['on >', { env: 'SPACE' }, ' +get']), /^on #\w{64} \+get$/);
+  const sentinel = { name: 'a', config: { requirepass: { env: 'B' } } };
+  t.strictSame(serverOf({ sentinel }).sentinel.config, { requirepass: 'b' });
+  const errors = [
+    [{ env: 'toString' }, /requirepass: the variable toString is not set in the environment or in/],
+    [{ env: 'B', file: 'db.env' }, /the variable B is not set in db.env$/],
+    [{ env: 'A', file: 'bad.env' }, /bad.env: line 2: (?!.*hidden)/],
+    [{ file: 'gone' }, /servers\[0\].config.requirepass: .*gone: no such file$/],
+    [{ file: 'word', directive: 'requirepass' }, /word has no line 'requirepass'$/],
+    [{ file: 'word', match: '(z)' }, /word has no match/],
+    [{ file: 'word', match: 'z' }, /match must be a regular expression with a group/],
+    [{ file: 'word', match: '(' }, /match must be/],
+    [{ file: 'word', match: '(h)', aclUser: 'a' }, /at most one of/],
+    [{ variable: 'A' }, /a key of servers\[0\].config.requirepass/],
+    [[{ env: 'A' }, 1], /must be text, or an object/],
+    [{}, /with env or file/],
+  ];
+  for (const [value, message] of errors) t.throws(() => passwordOf(value), message);
+});
