@@ -2,9 +2,9 @@
 import { join, posix, relative } from 'node:path';
 import { quote } from 'shell-quote';
 import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
+import { imageParts, serverImage } from '../../project/images.js';
 import { countText, isFile, MAX_BYTES, readSmallFile } from '../../project/small-files.js';
 import { readDockerfile } from './dockerfile.js';
-import { imageParts, serverImage } from './images.js';
 import type { ComposeService, Mount } from './service.js';
 import {
   CHECK_SETTINGS,

@@ -1,8 +1,8 @@
 /** What the start scripts of Bitnami's images and of Redis Stack add to the arguments of their server. */
 
 import { UNKNOWN } from '../../project/env-syntax.js';
+import { imageParts } from '../../project/images.js';
 import type { ServiceContainer } from './container.js';
-import { imageParts } from './images.js';
 import { plainWords } from './shell.js';
 
 /** A line of configuration. The name is in lower case, and is not an alias. */

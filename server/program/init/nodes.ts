@@ -1,11 +1,11 @@
 /** Finds the server processes in the containers of a project. */
 import { posix } from 'node:path';
 import { UNKNOWN } from '../../project/env-syntax.js';
+import { imageParts, type ServerImage, serverImage, unknownVersion } from '../../project/images.js';
 import { DEFAULT_PORT } from '../../redirect/address.js';
 import { type ServiceContainer, WRAPPER } from './container.js';
 import { linesOf, valuesOf } from './directives.js';
 import type { ConfigLine } from './image-settings.js';
-import { imageParts, type ServerImage, serverImage, unknownVersion } from './images.js';
 import { isPort, localAddresses, mappingsOf, range } from './ports.js';
 import type { ComposeService } from './service.js';
 import { CHECK_SETTINGS } from './shell.js';

@@ -1,7 +1,7 @@
 /** What the name and tag of an image say about its server. */
-import { type Emulate, productOf, RELEASED_VERSIONS } from '../../config/parameters/emulate.js';
-import { BUILT_IN_MODULES, BUNDLE, type BuiltInModuleName } from '../../modules/names.js';
-import { UNKNOWN } from '../../project/env-syntax.js';
+import { type Emulate, productOf, RELEASED_VERSIONS } from '../config/parameters/emulate.js';
+import { BUILT_IN_MODULES, BUNDLE, type BuiltInModuleName } from '../modules/names.js';
+import { UNKNOWN } from './env-syntax.js';
 
 export interface ServerImage {
   readonly emulate: Emulate;
