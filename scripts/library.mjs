@@ -2,7 +2,7 @@
 //
 // All code is CommonJS, with an ES module that re-exports it, so that `import` and `require` meet the same classes.
 // The server is in chunks (chunks.mjs), which run once however often the entry points are loaded. An entry point holds only
-// the code that needs a peer (ioredis, a test runner). Whatever else it imports comes from the chunk `realm`.
+// the code that needs a peer (ioredis, a test runner), or is only its own. Whatever else it imports comes from the chunk `realm`.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, sep } from 'node:path';
@@ -27,6 +27,7 @@ export const ENTRIES = {
   mocha: 'server/testing/mocha',
   'node-test': 'server/testing/node-test',
   register: 'server/testing/loading/register',
+  testcontainers: 'server/testing/containers/testcontainers',
   vitest: 'server/testing/vitest',
 };
 /** The clients that have a drop-in, each with its oldest version. iovalkey is a fork of ioredis: the code is the same. */
@@ -37,8 +38,9 @@ const DROP_INS = { ioredis: 5, iovalkey: 0 };
  */
 const IN_REALM =
   /^(server\/(index|in-process\/.*|project\/(deployment|resolve-options)|redirect\/(address|connect-error|runners\/.*|socket-link)|testing\/.*)|datatypes\/(clock|timers-clock|quiet)|protocol\/(checks|own-error|reply-decoder|request-writer))\.ts$/;
-/** The sources that an entry point holds itself. */
-const NEEDS_A_PEER = /^server\/testing\/(ioredis|vitest-hooks)/;
+/** The sources that an entry point holds itself: they need a peer, or nothing else uses them. */
+const IN_ENTRY =
+  /^server\/(testing\/(containers\/|ioredis|vitest-hooks)|program\/cli\/|project\/images)/;
 /** The sources whose classes users meet. */
 const PUBLIC_CLASSES = /(in-process[\\/].*|testing[\\/].*|clock|reply-decoder)\.ts$/;
 
@@ -87,7 +89,9 @@ export async function bundleLibrary() {
     build({
       ...commonJs,
       entryPoints: [
-        ...['bun', 'jest', 'mocha', 'node-test'].map((name) => `${ENTRIES[name]}.ts`),
+        ...['bun', 'jest', 'mocha', 'node-test', 'testcontainers'].map(
+          (name) => `${ENTRIES[name]}.ts`,
+        ),
         { in: 'server/testing/vitest-globals.ts', out: 'vitest' },
       ],
       banner: { js: `'use strict';\n${REJECT_BUNDLING}${BYPASS_MOCKS}${LOAD_GUARD}` },
@@ -188,7 +192,7 @@ function importFromCore(shared) {
         const source = relative('.', join(resolveDir, path.replace(/\.js$/, '')))
           .split(sep)
           .join('/');
-        if (kind === 'entry-point' || NEEDS_A_PEER.test(source)) return undefined;
+        if (kind === 'entry-point' || IN_ENTRY.test(source)) return undefined;
         shared.add(source);
         return { path: `./${fileOf(source)}.cjs`, external: true };
       });

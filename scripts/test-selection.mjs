@@ -40,6 +40,7 @@ export const needsOwnProcess = among([
   'server/scripting/hostile-scripts',
   'server/slow-receivers',
   'server/soak',
+  'server/testing/containers',
   'server/unexpected-errors',
 ]);
 

@@ -184,6 +184,7 @@ const PROGRAMS: Layer[] = [
   'server/program/switches.ts server/program/advice.ts server/program/standard-streams.ts',
   ['server/program/check', '`--check-rdb` and `--check-aof`'],
   ['server/program/cli', '`valkey-ts cli`'],
+  ['server/testing/containers', '`valkey-ts/testcontainers`, which runs that client'],
   ['server/program/exec', '`valkey-ts exec`'],
   ['server/program/init', '`valkey-ts init`'],
   [
@@ -425,6 +426,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'server/redirect/runners/jest.ts',
     'server/redirect/runners/node-test.ts',
     'server/redirect/runners/vitest.ts',
+    'server/testing/containers/instance.ts',
     'server/testing/described-servers.ts',
     'server/testing/loading/engine.ts',
     'server/testing/loading/library.ts',
@@ -499,6 +501,7 @@ const FILE_USERS = {
     'server/project/env-files.ts',
     'server/project/env-paths.ts',
     'server/project/small-files.ts',
+    'server/testing/containers/',
   ],
   'the run directory of exec, which is deleted at exit': [
     ...['environment', 'exec', 'node-wrapper', 'programs'].map(

@@ -219,15 +219,16 @@ export class Lifetime {
   }
 
   /** Restarts follow each other. */
-  async restart(keepsData: boolean): Promise<void> {
+  async restart(kept: KeptData): Promise<void> {
     const { lastClose, owner } = this;
+    const keepsData = kept === 'all';
     const restart = async () => {
       const { capacity, engine, storage } = this.run;
       if (keepsData) checkFit('restart the server', needsOf(engine), capacity);
       if (keepsData) storage.completeAof();
       await this.stop();
       this.checkWanted(lastClose);
-      await this.startAnew(keepsData ? 'all' : 'none', owner.saveRole());
+      await this.startAnew(kept, owner.saveRole());
     };
     this.endDelay();
     const restarted = this.pendingRestarts++ === 0 ? restart() : this.lastRestart.then(restart);

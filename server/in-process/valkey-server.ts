@@ -385,7 +385,7 @@ export class ValkeyServer<C extends Clock = Clock> {
    */
   async restart(options: RestartOptions = {}): Promise<void> {
     checkOptions('restart the server', options, { keepData: TRUE_OR_FALSE });
-    await this.lifetime.restart(options.keepData ?? true);
+    await this.lifetime.restart(options.keepData === false ? 'none' : 'all');
   }
 
   /** @internal */

@@ -20,6 +20,8 @@ export interface Places {
   served(address: Address): Address | undefined;
   /** Whether a test server has the address without redirection, as its `tls-port` or `http-port`. */
   isOwn(address: Address): boolean;
+  /** Whether a container of `valkey-ts/testcontainers` has the address. Any variable may name it. */
+  readonly isContainer?: (address: Address) => boolean;
   /** Whether the run has `--listen`. Variables then change only if they have to. */
   readonly listens: boolean;
   readonly password: string;
@@ -59,6 +61,7 @@ export function pointVariables(env: Env, file: ProjectFile, fromFiles: Env, plac
     targetOf(named) {
       if (isReal(named) || isPathOnly(named)) return undefined;
       const { address, name, url } = named;
+      if (address && places.isContainer?.(address)) return undefined;
       if (address && isOwn(address) && (isHttpUrl(url) || !isUsualVariable(name))) return undefined;
       if (isHttpUrl(url)) return rest;
       const to = (address && served(address)) ?? first;

@@ -95,6 +95,10 @@ export interface Outside {
   watch(socket: Socket, address: Address): Error | undefined;
   /** Whether the run itself listens at the address. */
   isOwn(address: Address): boolean;
+  /** Tells the run of a container's port. @returns A function that withdraws it. @internal */
+  announceContainer(port: number): () => void;
+  /** Whether a container of the run listens at the address. @internal */
+  isContainer(address: Address): boolean;
   /** Whether a socket to the address stays within the run. */
   leadsToTestServer(address: Address): boolean;
   /** Prints the message, and returns the error for a socket. */

@@ -39,7 +39,12 @@ import {
 import { isAllowed, isolationOf } from './routing.js';
 import { appendEvent, isMarkedDown } from './run-directory.js';
 import { linkSocket } from './socket-link.js';
-import { newStartedDirectory, startedAddresses } from './started-servers.js';
+import {
+  announceContainer,
+  containerAddresses,
+  newStartedDirectory,
+  startedAddresses,
+} from './started-servers.js';
 import { addressesIn, type Env, isRestHost, VARIABLE_NAME } from './variables.js';
 import { requestServers } from './worker-servers.js';
 
@@ -52,7 +57,7 @@ export class Redirector implements Outside, NativeRouter {
   routes: Routes | null;
   project: GuardedProject | null = null;
   tests?: FollowedTests;
-  /** For `Routes`, once there is a descendant. */
+  /** For `Routes`, once there is a descendant or a container. */
   private started: string | undefined;
   private fileVariables: Env | undefined;
   private readonly requests = new RequestGuard();
@@ -136,6 +141,16 @@ export class Redirector implements Outside, NativeRouter {
 
   isOwn(address: Address): boolean {
     return isAllowed(address, [], { ...this.rules(), allow: [] });
+  }
+
+  announceContainer(port: number): () => void {
+    this.started ??= this.routes?.started ?? newStartedDirectory();
+    return announceContainer(this.started, port);
+  }
+
+  isContainer(address: Address): boolean {
+    const listed = containerAddresses(this.routes?.started ?? this.started);
+    return listed.map(addressKey).includes(addressKey(address));
   }
 
   leadsToTestServer(address: Address): boolean {

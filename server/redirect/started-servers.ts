@@ -4,12 +4,15 @@
  * Each has a file in one directory, named after its process ID, that lists its addresses. An address is listed only
  * once it is bound, because it may belong to a real server. Clients can connect a moment earlier, so the file is empty
  * while the server binds, and readers wait for that to end.
+ *
+ * The containers of `valkey-ts/testcontainers` are listed too, with a file `pid.port` for each port.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { blockThread, onExit } from '../../datatypes/event-loop.js';
+import { LOOPBACK_ADDRESS } from '../clients/process-transport.js';
 import type { Address } from './address.js';
 
 const MAX_WAIT_MS = 2000;
@@ -33,17 +36,30 @@ export function announceServer(directory: string): (addresses: readonly Address[
     attempt(() => writeFileSync(path, JSON.stringify(addresses, ['host', 'port'])));
 }
 
-export function startedAddresses(directory: string | undefined): Address[] {
+/** Call it after binding. @returns A function that removes the port from the list. */
+export function announceContainer(directory: string, port: number): () => void {
+  const path = join(directory, `${process.pid}.${port}`);
+  attempt(() => mkdirSync(directory, { mode: 0o700 }));
+  attempt(() => writeFileSync(path, JSON.stringify([{ host: LOOPBACK_ADDRESS, port }])));
+  return () => attempt(() => rmSync(path));
+}
+
+/** @param kind - Selects the files by name. */
+export function startedAddresses(directory: string | undefined, kind = /./): Address[] {
   if (directory === undefined) return [];
-  const names = attempt(() => readdirSync(directory)) ?? [];
-  return names.flatMap((pid) => attempt(() => addressesOf(directory, Number(pid))) ?? []);
+  const names = attempt(() => readdirSync(directory))?.filter((name) => kind.test(name)) ?? [];
+  return names.flatMap((name) => attempt(() => addressesOf(directory, name)) ?? []);
+}
+
+export function containerAddresses(directory: string | undefined): Address[] {
+  return startedAddresses(directory, /\./);
 }
 
 /** @throws {Error} When the process has ended. */
-function addressesOf(directory: string, pid: number): Address[] {
+function addressesOf(directory: string, name: string): Address[] {
   for (let ms = 0; ms < MAX_WAIT_MS; ms++) {
-    process.kill(pid, 0);
-    const text = readFileSync(join(directory, `${pid}`), 'utf8');
+    process.kill(Number.parseInt(name, 10), 0);
+    const text = readFileSync(join(directory, name), 'utf8');
     if (text !== '') return JSON.parse(text);
     blockThread(1);
   }

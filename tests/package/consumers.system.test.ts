@@ -37,6 +37,7 @@ const CONSUMER_IN_TYPESCRIPT = `
   import { Redis as Valkey } from 'valkey-ts/iovalkey';
   import { useCluster, useServer } from 'valkey-ts/jest';
   import { getServer } from 'valkey-ts/register';
+  import { RedisContainer, type StartedRedisContainer } from 'valkey-ts/testcontainers';
   export async function main(): Promise<ReplyValue> {
     await using server = await createServer({ clock: 'manual', data: { k: expiring('v', 10) } });
     await server.clock.advance(5);
@@ -44,6 +45,11 @@ const CONSUMER_IN_TYPESCRIPT = `
     const text: string | null = await redis.get('k');
     redis.disconnect();
     return server.call('ECHO', text ?? '');
+  }
+  export async function contain(): Promise<StartedRedisContainer> {
+    await using container = await new RedisContainer('redis').withClock('manual').withPassword('p').start();
+    await container.server.clock.advance(5);
+    return container;
   }
   export const tests = () => useServer({ reset: 'snapshot' });
   export const data = () => getServer().dump();

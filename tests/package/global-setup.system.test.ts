@@ -34,7 +34,7 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
       "import { it } from 'node:test'; import { ask } from './ask.cjs';",
     );
   }
-  const { run } = project(t, files, lockedProject(t, 'runners', pack(t)));
+  const { run, write } = project(t, files, lockedProject(t, 'runners', pack(t)));
   const commands = [
     ...(IS_FULL_RUN ? ['npx jest --runInBand --testTimeout=120000'] : []),
     'npx jest --maxWorkers=2 --testTimeout=120000',
@@ -60,6 +60,47 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
     });
   }
   t.strictSame([named.connections(), fixed.bytes()], [0, 0]);
+
+  await t.test('the workers reach the container of a global setup', async (t) => {
+    const body = `it('reaches it', async () => {
+      const { hostname: host, port } = new URL(process.env.REDIS_URL);
+      if ((await ask({ host, port }, 'GET', 'owner')) !== 'container') throw new Error('another server');
+    });`;
+    write(
+      'container.cjs',
+      `const { RedisContainer } = require('valkey-ts/testcontainers');
+      module.exports = async () => {
+        const container = await new RedisContainer('redis:7').start();
+        container.server.load({ owner: 'container' });
+        process.env.REDIS_URL = container.getConnectionUrl();
+      };`,
+    );
+    for (const name of ['a', 'b']) {
+      write(`${name}.in-jest.cjs`, `const { ask } = require('./ask.cjs'); ${body}`);
+      write(`${name}.in-vitest.mjs`, `import { ask } from './ask.cjs'; ${body}`);
+    }
+    write('container.json', {
+      preset: 'valkey-ts',
+      globalSetup: './container.cjs',
+      testRegex: 'in-jest.cjs$',
+    });
+    write(
+      'container.config.mjs',
+      "export default { test: { globals: true, globalSetup: './container.cjs', include: ['*.in-vitest.mjs'] } };",
+    );
+    const vitest = 'vitest run --config=container.config.mjs';
+    const ofFullRun = ['jest --config=container.json --runInBand', `${vitest} --pool=threads`];
+    for (const command of [
+      'jest --config=container.json',
+      vitest,
+      ...(IS_FULL_RUN ? ofFullRun : []),
+    ]) {
+      const workers = command.includes('runInBand') ? [] : ['--maxWorkers=2'];
+      const words = ['npx', ...command.split(' '), ...workers, '--testTimeout=120000'];
+      const { code, stderr, stdout } = await run(words);
+      t.equal(code, 0, command, { stderr, stdout });
+    }
+  });
 
   await t.test('each name of a client class in a drop-in is ours', async (t) => {
     for (const name of ['ioredis', 'iovalkey']) {

@@ -259,7 +259,7 @@ for (const format of ['cjs', 'esm'] as const) {
         return stdout + stderr;
       };
       const advice = /^Error: valkey-ts cannot be bundled.*--external:valkey-ts/ms;
-      for (const entry of ['/register', '/jest', '/mocha', '/node-test']) {
+      for (const entry of ['/register', '/jest', '/mocha', '/node-test', '/testcontainers']) {
         t.matchStrict(outputOf(`import 'valkey-ts${entry}';`), advice, entry);
       }
       const module =

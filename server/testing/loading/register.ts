@@ -81,6 +81,7 @@ class EnvironmentPreset implements Preset {
       first: first.addresses[0] as Address,
       served: (address) => this.serviceAt(address) && address,
       isOwn: (address) => outside.isOwn(address),
+      isContainer: (address) => outside.isContainer(address),
       listens: Boolean(file.listen || outside.routes?.listening),
       password: String(first.options.config?.requirepass ?? ''),
     });
@@ -141,6 +142,7 @@ class EnvironmentPreset implements Preset {
   }
 
   private serve(address: Address, index: number, isRest = false): void {
+    if (outside.isContainer(address)) return;
     this.servers.set(addressKey(address), { address, index, isRest });
     if (!this.isDormant) addressGuard.protect(address);
   }
