@@ -189,7 +189,7 @@ export class ContainerBuilder {
     return this;
   }
 
-  withPullPolicy(_policy: { shouldPull(): boolean }): this {
+  withPullPolicy(_policy: object): this {
     return this;
   }
 

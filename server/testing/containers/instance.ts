@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { ownError } from '../../../protocol/own-error.js';
+import { StartupFailure } from '../../context/failures.js';
 import { startPlanned } from '../../in-process/start.js';
 import type { ValkeyServer } from '../../index.js';
 import { persists } from '../../persistence/rdb-save.js';
@@ -21,7 +22,7 @@ const reusable = new Map<ContainerDefinition, Promise<ContainerInstance>>();
 export class ContainerInstance {
   readonly id = randomBytes(32).toString('hex');
   readonly definition: ContainerDefinition;
-  readonly log = new ContainerLog();
+  readonly log: ContainerLog;
   readonly server: ValkeyServer;
   /** The ports of this machine, by those of the container. */
   readonly ports = new Map<number, number>();
@@ -50,24 +51,26 @@ export class ContainerInstance {
 
   private static async start(definition: ContainerDefinition): Promise<ContainerInstance> {
     const files = new ContainerFiles(definition);
+    const log = new ContainerLog();
     let instance: ContainerInstance | undefined;
     try {
       await files.add(definition.copies);
       const planned = await containerPlan(definition, files);
-      instance = new ContainerInstance(definition, files, planned);
+      instance = new ContainerInstance(definition, files, log, planned);
       await instance.begin(planned);
       return instance;
     } catch (error) {
       await instance?.stop(true);
       files.remove();
-      const lines = (error as { logLines?: readonly string[] }).logLines;
-      throw ownError(lines?.length ? new Error(lines.join('\n'), { cause: error }) : error);
+      if (!(error instanceof StartupFailure)) throw ownError(error);
+      throw new Error(`${error.message}\n${log.text}`.trim(), { cause: error });
     }
   }
 
   private constructor(
     definition: ContainerDefinition,
     files: ContainerFiles,
+    log: ContainerLog,
     { plan, ports }: ContainerPlan,
   ) {
     const fixed = (port: number): number =>
@@ -76,11 +79,12 @@ export class ContainerInstance {
       )[0] ?? 0;
     plan.config.override('tls-port', `${fixed(ports.tls)}`);
     const { ready, server } = startPlanned(
-      { ...plan, openLog: this.log.open },
+      { ...plan, openLog: log.open },
       { clock: definition.clock ?? 'system', port: fixed(ports.plain), tls: ports.tls !== 0 },
     );
     this.definition = definition;
     this.files = files;
+    this.log = log;
     this.server = server;
     this.ready = ready;
   }

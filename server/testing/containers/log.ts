@@ -30,6 +30,10 @@ export class ContainerLog {
     };
   };
 
+  get text(): string {
+    return this.lines.join('');
+  }
+
   /** The last lines, and all later ones until the container stops. */
   follow(count = MAX_LINES): Readable {
     const stream = new PassThrough({ encoding: 'utf8' });

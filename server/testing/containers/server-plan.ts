@@ -74,8 +74,9 @@ export async function containerPlan(
       throw unsupported('a configuration on standard input', 'Use withCopyContentToContainer');
     },
   });
-  if (config.values.replicaof !== '' || Object.keys(shardLines).length > 0)
-    throw unsupported('replicas and shards', USE_TOPOLOGY);
+  const { clusterEnabled, replicaof } = config.values;
+  if (clusterEnabled || replicaof !== '' || Object.keys(shardLines).length > 0)
+    throw unsupported('replicas and clusters', USE_TOPOLOGY);
   const [foreign] = directives.loadmodule.find(([path = '']) => !builtInNamed(path)) ?? [];
   if (foreign !== undefined)
     throw unsupported(`the module ${foreign}`, 'Keep a real container for C modules');

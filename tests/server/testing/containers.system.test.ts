@@ -181,9 +181,10 @@ t.test('what cannot be honoured is an error', async (t) => {
   const pattern = [{ content: 'include /etc/*.conf', target: '/a.conf' }];
   for (const [builder, message] of [
     [withArguments('--maxmemory', 'much'), /maxmemory "much"/],
-    [withArguments('--user', 'ada', '+nothing'), /Unknown command|failed to load/],
+    [withArguments('--user', 'ada', '+nothing'), /users failed to load\n.*\+nothing/],
     [withArguments('--json.max-path-limit', '1'), /Unused Module Configuration/],
-    [withArguments('--replicaof', 'localhost', '1'), /replicas and shards\. Use createCluster/],
+    [withArguments('--replicaof', 'localhost', '1'), /replicas and clusters\. Use createCluster/],
+    [withArguments('--cluster-enabled', 'yes'), /Use createCluster/],
     [withArguments('--loadmodule', '/other.so'), /the module \/other\.so/],
     [withArguments('--unixsocket', '/a.sock'), /unixsocket\. Connect to getPort/],
     [withArguments('-'), /standard input/],
