@@ -88,7 +88,7 @@ t.test('Each ES module lists the names that Node finds in its CommonJS file', as
   );
   const paths = entries.flatMap((name) => [`${name}.mjs`, `${name}.cjs`]);
   const found = JSON.parse(run(project, process.execPath, '-e', program, ...paths));
-  t.equal(entries.length, 8);
+  t.equal(entries.length, 9);
   for (const [i, name] of entries.entries()) {
     const [imported, required] = found.slice(2 * i).map(own);
     const listed = /\{ (.*) \}/.exec(textOf(`dist/package/${name}.mjs`))?.[1].split(', ');

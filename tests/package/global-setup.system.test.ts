@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import t from 'tap';
 import { startDecoy } from '../helpers/decoy.js';
-import { IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack } from '../helpers/packed.js';
 import { project } from '../helpers/project.js';
 
@@ -61,7 +61,7 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
   }
   t.strictSame([named.connections(), fixed.bytes()], [0, 0]);
 
-  await t.test('the workers reach the container of a global setup', async (t) => {
+  await t.test('the workers reach the container of a global setup', FULL_RUN_ONLY, async (t) => {
     const body = `it('reaches it', async () => {
       const { hostname: host, port } = new URL(process.env.REDIS_URL);
       if ((await ask({ host, port }, 'GET', 'owner')) !== 'container') throw new Error('another server');
@@ -89,12 +89,8 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
       "export default { test: { globals: true, globalSetup: './container.cjs', include: ['*.in-vitest.mjs'] } };",
     );
     const vitest = 'vitest run --config=container.config.mjs';
-    const ofFullRun = ['jest --config=container.json --runInBand', `${vitest} --pool=threads`];
-    for (const command of [
-      'jest --config=container.json',
-      vitest,
-      ...(IS_FULL_RUN ? ofFullRun : []),
-    ]) {
+    const jest = 'jest --config=container.json';
+    for (const command of [jest, `${jest} --runInBand`, vitest, `${vitest} --pool=threads`]) {
       const workers = command.includes('runInBand') ? [] : ['--maxWorkers=2'];
       const words = ['npx', ...command.split(' '), ...workers, '--testTimeout=120000'];
       const { code, stderr, stdout } = await run(words);
