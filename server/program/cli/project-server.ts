@@ -56,7 +56,7 @@ function loginOf(server: DescribedServer, wanted: string | undefined): Flags {
   const users = Object.entries(server.options.users ?? {}).map(([name, rules]) => {
     const words = byteString(rules).split(' ');
     const password = words.findLast((word) => word.startsWith('>'))?.slice(1);
-    const isOff = words.findLast((word) => /^(on|off)$/i.test(word))?.toLowerCase() === 'off';
+    const isOff = words.findLast((word) => /^(on|off)$/i.test(word))?.toLowerCase() !== 'on';
     return { isOff, name: byteString(name), password };
   });
   const own = users.find(({ name }) => name === (wanted ?? 'default'));
