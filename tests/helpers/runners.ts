@@ -98,7 +98,8 @@ export interface Runner {
 function prepare(t: Test, { flags = [], installed, kind, node = process.execPath }: Runner) {
   const { command, extension, head } = RUNNERS[kind];
   const config = "export default { test: { setupFiles: ['valkey-ts/register'] } };";
-  const files = { 'package.json': {}, 'preset.config.mjs': config };
+  // vitest 3 loads no setup file from outside the nearest package.
+  const files = kind === 'vitest' ? { 'preset.config.mjs': config } : { 'package.json': {} };
   const { cwd, run, write } = project(t, files, mkdtempSync(join(installed, 'suite-')));
   cpSync(join(ROOT, 'tests/fixtures/runners'), cwd, { recursive: true });
   const file = (name: string, body: string) => {

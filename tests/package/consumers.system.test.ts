@@ -129,7 +129,8 @@ t.test('the package works with current runners and clients', { skip }, async (t)
 
   await t.test('publint and attw find no errors', async (t) => {
     t.match(run(path, 'npx', 'publint', 'node_modules/valkey-ts'), /All good!/);
-    if (IS_FULL_RUN) run(path, 'npx', 'attw', tarball);
+    // Only jest loads its preset.
+    if (IS_FULL_RUN) run(path, 'npx', 'attw', tarball, '--exclude-entrypoints', 'jest-preset');
   });
 
   await t.test('modules, CommonJS and TypeScript', async (t) => {
