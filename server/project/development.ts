@@ -4,9 +4,9 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { codeOf } from '../../protocol/thrown.js';
+import { isRunning } from '../persistence/stale-files.js';
 import type { Address } from '../redirect/address.js';
-import { directoriesOf, orElse, PROJECT_FILE } from './env-paths.js';
+import { directoriesOf, isThere, orElse, PROJECT_FILE } from './env-paths.js';
 
 const DIRECTORY = '.valkey';
 /** It stays after the server has stopped, and marks the directory. */
@@ -20,9 +20,7 @@ export interface RunningUp {
 
 /** The directory of the project file, if there is one. */
 export function projectDirectory(cwd: string): string | undefined {
-  return directoriesOf(cwd).findLast((one) =>
-    orElse(false, () => existsSync(join(one, PROJECT_FILE))),
-  );
+  return directoriesOf(cwd).findLast((one) => isThere(join(one, PROJECT_FILE)));
 }
 
 export function developmentDirectory(cwd: string): string {
@@ -48,7 +46,7 @@ export function recordUp(directory: string, running: RunningUp | null): void {
 export function isOfUp(path: string): boolean {
   const full = resolve(path);
   return [full, dirname(full)].some(
-    (one) => basename(one) === DIRECTORY && orElse(false, () => existsSync(join(one, RECORD))),
+    (one) => basename(one) === DIRECTORY && isThere(join(one, RECORD)),
   );
 }
 
@@ -56,13 +54,8 @@ export function isOfUp(path: string): boolean {
 export function runningUp(cwd: string): RunningUp | undefined {
   const path = join(developmentDirectory(cwd), RECORD);
   const record: RunningUp | null = orElse(null, () => JSON.parse(readFileSync(path, 'utf8')));
-  return Array.isArray(record?.addresses) && isAlive(record.pid) ? record : undefined;
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return pid > 0 && process.kill(pid, 0);
-  } catch (error) {
-    return codeOf(error) === 'EPERM';
-  }
+  // The IDs below 1 stand for groups of processes.
+  const isValid =
+    Array.isArray(record?.addresses) && Number.isInteger(record.pid) && record.pid > 0;
+  return isValid && isRunning(record.pid) ? record : undefined;
 }

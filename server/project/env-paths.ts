@@ -44,6 +44,6 @@ export function orElse<T>(fallback: T, read: () => T): T {
   }
 }
 
-const isThere = (path: string): boolean => orElse(false, () => existsSync(path));
+export const isThere = (path: string): boolean => orElse(false, () => existsSync(path));
 const entriesOf = (path: string): Dirent[] =>
   orElse([], () => readdirSync(path, { withFileTypes: true }));
