@@ -215,6 +215,8 @@ export interface ModuleState {
   keyChanged?(database: Database, key: Uint8Array): NoPromise;
   /** Replaces `keyChanged` if only the expire time of the key, or of its fields, has changed. @internal */
   keyRetimed?(database: Database, key: Uint8Array): void;
+  /** False if a change of this key is of no interest, so that it need not be kept for `keyChanged`. @internal */
+  watches?(database: Database, key: Uint8Array): boolean;
   /** Called before these databases are flushed. */
   flushed?(databases: readonly Database[]): NoPromise;
   /** Called after SWAPDB. */

@@ -70,6 +70,10 @@ export class SearchState implements ModuleState {
     this.registry.keyChanged(database, key);
   }
 
+  watches(database: Database, key: Uint8Array): boolean {
+    return this.registry.mayCover(database, key);
+  }
+
   keyRetimed(database: Database, key: Uint8Array): void {
     this.registry.keyChanged(database, key, true);
   }

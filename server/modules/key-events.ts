@@ -73,10 +73,17 @@ export class KeyEvents implements KeyListener {
   }
 
   private note(database: Database, key: Uint8Array, isRetimed: boolean): void {
+    if (!this.isWatched(database, key)) return;
     const keys = this.changed.get(database) ?? new ChangedKeys();
     keys.add(key, isRetimed);
     this.changed.set(database, keys);
     this.context.effects.notifyAtUnitEnd();
+  }
+
+  private isWatched(database: Database, key: Uint8Array): boolean {
+    for (const state of this.states)
+      if (state.keyChanged && (state.watches?.(database, key) ?? true)) return true;
+    return false;
   }
 
   flushed(databases: readonly Database[]): void {

@@ -1,5 +1,6 @@
 /** Finds the indexes that cover a key, with one lookup per distinct prefix length instead of one test per index. */
 
+import { latin1 } from '../../../protocol/bytes/bytes.js';
 import { NameMap } from '../../../protocol/bytes/name-map.js';
 import type { Schema } from './schema.js';
 
@@ -9,15 +10,16 @@ export interface Prefixed {
 
 export class PrefixTable<Index extends Prefixed> {
   private readonly byPrefix = new NameMap<string, Index[]>();
-  /** The number of prefixes of each length. */
+  /** The number of prefixes of each length, and with each fingerprint. */
   private readonly lengths = new Map<number, number>();
+  private readonly fingerprints = new Map<number, number>();
 
   add(index: Index): void {
     for (const prefix of index.schema.prefixes) {
       const indexes = this.byPrefix.get(prefix);
       if (indexes === undefined) this.byPrefix.set(prefix, [index]);
       else indexes.push(index);
-      this.countLength(prefix, 1);
+      this.count(prefix, 1);
     }
   }
 
@@ -26,7 +28,7 @@ export class PrefixTable<Index extends Prefixed> {
       const indexes = this.byPrefix.get(prefix) as Index[];
       indexes.splice(indexes.lastIndexOf(index), 1);
       if (indexes.length === 0) this.byPrefix.delete(prefix);
-      this.countLength(prefix, -1);
+      this.count(prefix, -1);
     }
   }
 
@@ -38,9 +40,29 @@ export class PrefixTable<Index extends Prefixed> {
     return found;
   }
 
-  private countLength({ length }: string, change: number): void {
-    const count = (this.lengths.get(length) ?? 0) + change;
-    if (count === 0) this.lengths.delete(length);
-    else this.lengths.set(length, count);
+  /** False if `covering` would find nothing. Every write asks this, so it allocates nothing. */
+  mayCover(key: Uint8Array): boolean {
+    if (this.lengths.size === 0) return false;
+    for (const length of this.lengths.keys())
+      if (length <= key.length && this.fingerprints.has(fingerprintOf(key, length))) return true;
+    return false;
   }
+
+  private count(prefix: string, change: number): void {
+    addTo(this.lengths, prefix.length, change);
+    addTo(this.fingerprints, fingerprintOf(latin1(prefix), prefix.length), change);
+  }
+}
+
+function addTo(counts: Map<number, number>, key: number, change: number): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
+}
+
+/** A small integer for the first bytes of a key. A collision costs only time. */
+function fingerprintOf(key: Uint8Array, length: number): number {
+  let sum = length;
+  for (let i = 0; i < length; i++) sum = (Math.imul(sum, 31) + (key[i] as number)) | 0;
+  return sum >> 1;
 }

@@ -184,6 +184,11 @@ export class Registry {
     database.keyspace.arena.outsideBytes -= retainedFor(alias.length);
   }
 
+  /** False if no index covers the key. */
+  mayCover(database: Database, key: Uint8Array): boolean {
+    return this.catalogs.get(database)?.prefixes.mayCover(key) === true;
+  }
+
   keyChanged(database: Database, bytes: Uint8Array, isRetimed = false): void {
     const catalog = this.catalogs.get(database);
     if (catalog === undefined || catalog.indexes.size === 0) return;
