@@ -4,7 +4,7 @@ import type { User } from '../acl/user.js';
 import type { Settings } from '../config/config.js';
 import type { Server } from '../server.js';
 import { withData } from './direct-access.js';
-import { type RestoreRules, restore } from './restore.js';
+import { type RestoreRules, restoreQuietly } from './restore.js';
 import { Snapshot } from './snapshot.js';
 
 /** @internal */
@@ -34,16 +34,9 @@ export class Checkpoint {
 
   /** Gives a server the data and the scripts, without keyspace notifications. */
   restoreTo(server: Server, rules: RestoreRules): void {
-    const { config, isReplica } = server.context;
-    const events = config.text('notify-keyspace-events');
-    config.set([['notify-keyspace-events', '']]);
-    try {
-      if (!isReplica) restore(server, this.data, rules);
-      withData(server, () => {
-        for (const body of this.scripts) server.scripts.findOrCompile(body, true, true);
-      });
-    } finally {
-      config.set([['notify-keyspace-events', events]]);
-    }
+    if (!server.context.isReplica) restoreQuietly(server, this.data, rules);
+    withData(server, () => {
+      for (const body of this.scripts) server.scripts.findOrCompile(body, true, true);
+    });
   }
 }

@@ -10,6 +10,7 @@ import { openSortedSet } from '../../datatypes/sorted-set/value.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import { NEVER, ValueView } from '../../datatypes/store/entry.js';
 import { dumpValue } from '../../persistence/dump-commands.js';
+import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { globMatch } from '../../protocol/bytes/glob.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
@@ -35,6 +36,8 @@ import {
   SeriesValue,
 } from './series-value.js';
 
+const NOT_ASCII = /[\x80-\xff]/;
+
 /** Reads a value that has no simpler interface than the implementation of its command. */
 type Peek = (...args: readonly RequestArgument[]) => ReplyValue;
 
@@ -43,17 +46,26 @@ export function dump(client: InternalClient, database: Database, match: string):
   const { keyspace } = database;
   const glob = Buffer.from(match);
   const peek: Peek = (...args) => client.peek(database.id, args);
-  const found: [key: Uint8Array, ref: Ref][] = [];
+  const found: [key: string, ref: Ref][] = [];
   database.keys.forEach((ref) => {
     const key = keyspace.entries.key(ref);
     const matches = match === '*' || globMatch(glob, 0, glob.length, key, 0, key.length, false);
-    if (matches && !database.hasExpired(ref) && !keyspace.isHidden(ref)) found.push([key, ref]);
+    if (matches && !database.hasExpired(ref) && !keyspace.isHidden(ref))
+      found.push([toLatin1(key, 0, key.length), ref]);
   });
-  found.sort(([a], [b]) => Buffer.compare(a, b));
-  const entries = found.flatMap(([key, ref]) => {
-    const value = unobserved(keyspace, () => plainValueOf(keyspace, ref, peek));
-    if (value === null) return [];
-    return [[nameOf(key), withExpiry(keyspace, value, keyspace.entries.expireAtMs(ref))]];
+  // Byte strings are in the order of their bytes, and need no native call to compare.
+  found.sort((a, b) => (a[0] < b[0] ? -1 : 1));
+  const entries: [string, PlainValue][] = [];
+  unobserved(keyspace, () => {
+    for (const [key, ref] of found) {
+      const value = plainValueOf(keyspace, ref, peek);
+      if (value === null) continue;
+      const name = NOT_ASCII.test(key) ? nameOf(latin1(key)) : key;
+      entries.push([
+        name,
+        withExpiry(keyspace, value, keyspace.entries.expireAtMs(ref)) as PlainValue,
+      ]);
+    }
   });
   return Object.fromEntries(entries);
 }
@@ -223,13 +235,16 @@ function recordOf(reply: ReplyValue): Record<string, ReplyValue> {
 }
 
 /** Decodes bytes that are valid UTF-8, and copies others. */
-function textOf(value: ReplyValue | undefined): DumpedText {
-  const bytes = value as Uint8Array;
-  return isUtf8(bytes) ? Buffer.from(bytes).toString() : new Uint8Array(bytes);
+function textIn({ bytes, end, start }: Pick<ValueView, 'bytes' | 'end' | 'start'>): DumpedText {
+  const text = toLatin1(bytes, start, end);
+  if (!NOT_ASCII.test(text)) return text;
+  const own = bytes.subarray(start, end);
+  return isUtf8(own) ? Buffer.from(own).toString() : new Uint8Array(own);
 }
 
-function textIn({ bytes, end, start }: Pick<ValueView, 'bytes' | 'end' | 'start'>): DumpedText {
-  return textOf(bytes.subarray(start, end));
+function textOf(value: ReplyValue | undefined): DumpedText {
+  const bytes = value as Uint8Array;
+  return textIn({ bytes, start: 0, end: bytes.length });
 }
 
 /** Decodes UTF-8, or writes each byte that is not ASCII as `\xff`. */

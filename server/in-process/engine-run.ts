@@ -92,7 +92,7 @@ export class EngineRun {
   /** The data that the next engine can take. This one may have loaded more modules since. */
   readonly capacity: Capacity;
   stopped: Promise<Stopped>;
-  private readonly initial: Omit<InitialState, 'data'>;
+  private readonly initial: InitialState;
   private resolveStopped: (stopped: Stopped) => void = () => {};
   private internal: InternalClient | null = null;
   private closing: Promise<void> | null = null;
@@ -131,7 +131,7 @@ export class EngineRun {
 
   reset(state: Partial<InitialState>, options: ResetOptions): void {
     this.testConnection.reset();
-    reset(this.engine, this, { ...this.initial, data: {}, ...state }, options);
+    reset(this.engine, this, { ...this.initial, ...state }, options);
   }
 
   /** As at the end of a process, no waiting reply is sent: its write may not be on disk. */

@@ -8,11 +8,7 @@ import { Refusal } from '../../protocol/refusals/refusal.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import { Decoder, type Push, ReplyError, type ReplyValue } from '../../protocol/reply-decoder.js';
 import { Request } from '../../protocol/request.js';
-import {
-  encodeRequest,
-  type RequestArgument,
-  RequestWriter,
-} from '../../protocol/request-writer.js';
+import { type RequestArgument, RequestWriter } from '../../protocol/request-writer.js';
 import { ProcessTransport } from '../clients/process-transport.js';
 import { Client, INTERNAL_CLIENT_ID } from '../clients/state/client.js';
 import type { Transport } from '../clients/state/transport.js';
@@ -26,6 +22,7 @@ export class InternalClient extends ProcessTransport {
   private readonly server: Server;
   private client: Client;
   private readonly decoder = new Decoder({ buffers: true });
+  private readonly writer = new RequestWriter();
   private reply: ReplyValue | Push = null;
 
   constructor(server: Server) {
@@ -62,9 +59,9 @@ export class InternalClient extends ProcessTransport {
   /** Like `run`, for any number of arguments: a JavaScript call can pass only about 100,000. */
   runAll(args: readonly RequestArgument[]): ReplyValue {
     checkIdle(this.server);
-    const request = encodeRequest(args);
+    const request = this.writer.write(args);
     const wasOpen = !this.server.clients.isClosed;
-    this.server.turns.receive(this.client, request, request.length);
+    this.server.turns.run(this.client, request);
     if (wasOpen && this.server.clients.isClosed) {
       const { cause } = this.server.context.shutdown;
       throw new Error('Cannot run a command: the server has stopped', { cause });

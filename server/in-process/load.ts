@@ -116,31 +116,36 @@ function commandsFor(
   isKept: KeyTest = () => false,
 ): Command[] {
   check('load data', 'the keys and their values', AN_OBJECT, data);
-  const entries = Object.entries(data);
-  const values = entries.map(
-    ([key, value]) => [key, value instanceof Expiring ? value.value : value] as const,
-  );
-  for (const [key, value] of values) {
-    const type = moduleTypeOf(value);
-    if (type === undefined || typeNames.includes(type)) continue;
-    throw new TypeError(
-      `Cannot load key ${key}: the server has no type ${type}. Start it with the option \`modules\``,
-    );
-  }
-  const commands = entries.flatMap(([key, value]) => {
+  const commands: Command[] = [];
+  const moduleValues: [key: string, value: unknown][] = [];
+  // For a large object, `Object.entries` takes several times as long.
+  for (const key of Object.keys(data)) {
+    const value = data[key] as PlainValue;
+    const inner = value instanceof Expiring ? value.value : value;
+    const type = moduleTypeOf(inner);
+    if (type !== undefined && !typeNames.includes(type)) {
+      throw new TypeError(
+        `Cannot load key ${key}: the server has no type ${type}. Start it with the option \`modules\``,
+      );
+    }
+    if (type !== undefined) moduleValues.push([key, inner]);
     const creating = commandsOf(key, value);
-    return isKept(key) ? [] : [['DEL', key], ...creating];
-  });
-  return [...commands, ...ruleCommands(values, isKept)];
+    if (isKept(key)) continue;
+    // SET replaces a value of any type.
+    if (!A_TEXT.fits(inner)) commands.push(['DEL', key]);
+    for (const command of creating) commands.push(command);
+  }
+  for (const command of ruleCommands(moduleValues, isKept)) commands.push(command);
+  return commands;
 }
 
 /** The commands that create a key with this value. */
 function commandsOf(key: string, value: PlainValue): Command[] {
+  if (A_TEXT.fits(value)) return [['SET', key, value as RequestArgument]];
   check(`load key ${key}`, 'its value', A_KEYS_VALUE, value);
   if (value instanceof Expiring) {
     return [...commandsOf(key, value.value), ['PEXPIRE', key, spanOf(key, value)]];
   }
-  if (A_TEXT.fits(value)) return [['SET', key, textOf(key, 'its value', value)]];
   if (Array.isArray(value)) {
     return inParts(
       ['RPUSH', key],
@@ -176,29 +181,31 @@ function spanOf(key: string, { afterMs }: Expiring<unknown>): number {
 function inParts(command: Command, args: Command): Command[] {
   const commands: Command[] = [];
   for (let i = 0; i < args.length; i += MAX_ARGUMENTS) {
-    commands.push([...command, ...args.slice(i, i + MAX_ARGUMENTS)]);
+    commands.push(command.concat(args.slice(i, i + MAX_ARGUMENTS)));
   }
   return commands;
 }
 
 function scoresAndMembers(key: string, value: ReadonlyMap<unknown, unknown>): RequestArgument[] {
-  return [...value].flatMap(([member, score]) => {
+  const args: RequestArgument[] = [];
+  for (const [member, score] of value) {
     const text = textOf(key, 'a member', member);
     if (!A_NUMBER.fits(score)) throw failure(`load key ${key}`, 'a score', A_NUMBER, score);
-    return [String(score), text];
-  });
+    args.push(String(score), text);
+  }
+  return args;
 }
 
 function hashCommands(key: string, hash: PlainHash): Command[] {
-  const fields = Object.entries(hash);
-  const pairs = fields.flatMap(([field, value]) => [
-    field,
-    textOf(key, `field ${field}`, value instanceof Expiring ? value.value : value),
-  ]);
-  const expiries = fields.flatMap(([field, value]) =>
-    value instanceof Expiring ? [['HPEXPIRE', key, spanOf(key, value), 'FIELDS', 1, field]] : [],
-  );
-  return [...inParts(['HSET', key], pairs), ...expiries];
+  const pairs: RequestArgument[] = [];
+  const expiries: Command[] = [];
+  for (const field of Object.keys(hash)) {
+    const value = hash[field];
+    const expires = value instanceof Expiring;
+    pairs.push(field, textOf(key, `field ${field}`, expires ? value.value : value));
+    if (expires) expiries.push(['HPEXPIRE', key, spanOf(key, value), 'FIELDS', 1, field]);
+  }
+  return inParts(['HSET', key], pairs).concat(expiries);
 }
 
 function pathHashCommands(key: string, { paths }: PathHash): Command[] {

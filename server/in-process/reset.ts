@@ -5,15 +5,14 @@ import { type Requirements, TRUE_OR_FALSE } from '../../protocol/checks.js';
 import type { Server } from '../server.js';
 import type { Checkpoint, Configuration } from './checkpoint.js';
 import type { InternalClient } from './internal-client.js';
-import { load } from './load.js';
-import type { PlainData } from './plain-values.js';
 import { flush } from './restore.js';
 import type { Survivors } from './survivors.js';
 
 /** The state that a reset leads to: that of the server's options, unless there is a checkpoint. @internal */
 export interface InitialState {
   readonly seed: number | undefined;
-  readonly data: PlainData;
+  /** Stores the option `data`. */
+  readonly fill?: () => void;
   readonly configuration: Configuration;
   readonly checkpoint?: Checkpoint | undefined;
 }
@@ -71,7 +70,7 @@ export function reset(
     else clock.resetTo(checkpoint.data.dateMs);
   }
   if (initial.seed !== undefined) random.reseed(initial.seed);
-  if (checkpoint === undefined) load(internalClient, initial.data);
+  if (checkpoint === undefined) initial.fill?.();
   else checkpoint.restoreTo(server, { expiry: 'ttls' });
   keyspace.lazyFree.drain();
   survivors.honor(memories);

@@ -55,6 +55,19 @@ export function restore(server: Server, snapshot: Snapshot, rules: RestoreRules)
   });
 }
 
+/** As `restore`, without keyspace notifications. */
+export function restoreQuietly(server: Server, snapshot: Snapshot, rules: RestoreRules): void {
+  const { config } = server.context;
+  const events = config.text('notify-keyspace-events');
+  if (events === '') return restore(server, snapshot, rules);
+  config.set([['notify-keyspace-events', '']]);
+  try {
+    restore(server, snapshot, rules);
+  } finally {
+    config.set([['notify-keyspace-events', events]]);
+  }
+}
+
 /** Deletes all keys and functions, as FLUSHALL and FUNCTION FLUSH do. A Sentinel has neither. */
 export function flush(server: Server): void {
   const { effects, keyspace } = server.context;

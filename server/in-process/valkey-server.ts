@@ -2,7 +2,6 @@
 
 import type { Clock } from '../../datatypes/clock.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { NONE } from '../../datatypes/store/arena.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import {
   A_DURATION,
@@ -40,6 +39,7 @@ import { withData } from './direct-access.js';
 import { dump } from './dump.js';
 import type { EngineRun } from './engine-run.js';
 import type { Faults } from './faults.js';
+import { InitialData } from './initial-data.js';
 import { Interception, type ServerEvents } from './interception.js';
 import { Lifetime, type LifetimeSetup } from './lifetime.js';
 import { load } from './load.js';
@@ -91,6 +91,7 @@ export class ValkeyServer<C extends Clock = Clock> {
   readonly lifetime: Lifetime;
   /** Null until it is first used. @internal */
   installed: Interception | null = null;
+  private readonly initialData = new InitialData();
   private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
 
   /** @internal */
@@ -148,7 +149,7 @@ export class ValkeyServer<C extends Clock = Clock> {
    * @internal
    */
   async begin(): Promise<void> {
-    const { addresses = [], data = {}, recordCommands, replicaOf } = this.setup;
+    const { addresses = [], data, recordCommands, replicaOf } = this.setup;
     try {
       this.listenAt(...[addresses].flat());
       await this.lifetime.begin(() => {
@@ -167,11 +168,9 @@ export class ValkeyServer<C extends Clock = Clock> {
   }
 
   /** Stores the `data` option, except for keys that were loaded from files. @internal */
-  loadInitial(data: PlainData): void {
-    const { keyspace } = this.engine.context;
-    const hasLoaded = this.lifetime.hasFiles && keyspace.size > 0;
-    const exists = (key: Uint8Array) => keyspace.databases[0]?.peek(key, 0, key.length) !== NONE;
-    load(this.run.internalClient, data, (key) => hasLoaded && exists(Buffer.from(key)));
+  loadInitial(data: PlainData | undefined): void {
+    if (data === undefined) return;
+    this.initialData.store(this.engine, this.run.internalClient, data, this.lifetime.hasFiles);
   }
 
   /** Closes a server whose start has failed. No reset brings it back. @internal */
@@ -356,10 +355,10 @@ export class ValkeyServer<C extends Clock = Clock> {
 
   /** As `reset`, but to a checkpoint if there is one. @internal */
   resetTo(checkpoint: Checkpoint | undefined, options: ResetOptions = {}): void {
-    const { data = {}, replicaOf } = this.setup;
+    const { data, replicaOf } = this.setup;
     this.network.heal();
     if (this.engine.context.isReplica) this.engine.primaryLink.promote();
-    this.resetState(options, { checkpoint, data });
+    this.resetState(options, { checkpoint, fill: () => this.loadInitial(data) });
     if (replicaOf !== undefined) followFromStart(this, replicaOf);
   }
 

@@ -53,6 +53,8 @@ export class ValkeyCluster<C extends Clock = Clock> {
   readonly network: LocalNetwork;
   private readonly members: readonly ClusterMember<C>[];
   private readonly data: PlainData;
+  /** The part of `data` that each primary had at the start. */
+  private shares: [ValkeyServer, PlainData][] = [];
   private initialLayout: ClusterLayout = [];
   private readonly router: Router;
   /** Who served what at the start. */
@@ -81,11 +83,12 @@ export class ValkeyCluster<C extends Clock = Clock> {
     this.initialLayout = layout;
     await beginCluster(this.members, layout);
     this.initialView = viewOf(this.router.informed);
+    this.shares = this.sharesOf(this.data);
     await this.loadInitialData();
   }
 
   private async loadInitialData(): Promise<void> {
-    for (const [node, share] of this.sharesOf(this.data)) node.loadInitial(share);
+    for (const [node, share] of this.shares) node.loadInitial(share);
     await this.replicasInSync();
   }
 
