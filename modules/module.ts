@@ -188,6 +188,8 @@ export interface ModuleHost<Settings = ModuleSettings> {
   readonly emulation: PinnedFeatures;
   /** Whether data is being loaded, so that commands come from an AOF. @internal */
   readonly isLoading: boolean;
+  /** A module with `watches` is told of no key until it has called this. @internal */
+  watchKeys(): void;
   /** Suggests `emulate redis` in the log, once. @param sign - What a client did, such as `sent SCORER`. @internal */
   expectsRedis(sign: string): void;
   /** For steps that change data. @internal */

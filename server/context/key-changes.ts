@@ -3,7 +3,7 @@ import type { EventClass } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 
 /** Is notified of changed keys: WATCH and client-side caching. */
-export interface KeyListener {
+export interface KeyListener extends Partial<DatabaseListener> {
   /**
    * @param key - Valid only during the call.
    * @param byServer - Whether the server itself changed the key: it expired or was evicted.
@@ -11,14 +11,15 @@ export interface KeyListener {
   keyChanged(database: Database, key: Uint8Array, byServer: boolean): void;
   /** Replaces `keyChanged` if only the key's expire time has changed. @internal */
   keyRetimed?(database: Database, key: Uint8Array): void;
+}
+
+/** Is notified of FLUSHALL, FLUSHDB and SWAPDB, but not of single keys. */
+export interface DatabaseListener {
   /** All keys of these databases are about to be deleted. */
   flushed(databases: readonly Database[]): void;
   /** SWAPDB has exchanged two databases. */
   swapped(one: Database, other: Database): void;
 }
-
-/** Is notified of FLUSHALL, FLUSHDB and SWAPDB, but not of single keys. */
-export type DatabaseListener = Pick<KeyListener, 'flushed' | 'swapped'>;
 
 /** Publishes a keyspace event. */
 export type EventSender = (
@@ -111,13 +112,13 @@ export class KeyChanges {
   flushed(databases: readonly Database[], changes: number): void {
     this.dirty += changes;
     for (const listener of this.databaseListeners) listener.flushed(databases);
-    for (const listener of this.listeners) listener.flushed(databases);
+    for (const listener of this.listeners) listener.flushed?.(databases);
   }
 
   swapped(one: Database, other: Database): void {
     this.dirty++;
     if (one === other) return;
     for (const listener of this.databaseListeners) listener.swapped(one, other);
-    for (const listener of this.listeners) listener.swapped(one, other);
+    for (const listener of this.listeners) listener.swapped?.(one, other);
   }
 }

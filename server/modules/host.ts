@@ -42,6 +42,7 @@ export class Host implements ModuleHost<unknown> {
   readonly cluster: ClusterMembership | null;
 
   readonly reportKeyChanges: () => void;
+  readonly watchKeys: () => void;
   readonly dump = dump;
   readonly restore = restore;
 
@@ -59,6 +60,7 @@ export class Host implements ModuleHost<unknown> {
     keyEvents: KeyEvents,
   ) {
     this.reportKeyChanges = () => keyEvents.report();
+    this.watchKeys = () => keyEvents.listen();
     this.context = context;
     this.parts = parts;
     this.name = name;

@@ -7,7 +7,7 @@ import { TextSet } from '../../protocol/bytes/text-map.js';
 import { PackedRequests } from '../../protocol/packed-requests.js';
 import { Request } from '../../protocol/request.js';
 import type { ServerContext } from '../context/context.js';
-import type { KeyListener } from '../context/key-changes.js';
+import type { DatabaseListener, KeyListener } from '../context/key-changes.js';
 
 /**
  * The most changed keys of one unit that stay on V8's heap. A key that changes again after it has left is reported
@@ -41,35 +41,37 @@ class ChangedKeys {
   }
 }
 
-export class KeyEvents implements KeyListener {
+export class KeyEvents implements DatabaseListener {
   private readonly context: ServerContext;
   private readonly states = new Set<ModuleState>();
   private readonly changed = new Map<Database, ChangedKeys>();
+  private listener: KeyListener | null = null;
 
   constructor(context: ServerContext) {
     this.context = context;
+    context.effects.addDatabaseListener(this);
   }
 
-  /** Listens only while a module wants it, as a listener makes every write slower. */
   add(state: ModuleState): void {
     if (!state.keyChanged && !state.flushed && !state.swapped) return;
-    if (this.states.size === 0) this.context.effects.addKeyListener(this);
     this.states.add(state);
+    if (state.keyChanged && !state.watches) this.listen();
+  }
+
+  /** Begins only when a module wants it, as a listener makes every write slower. */
+  listen(): void {
+    if (this.listener !== null) return;
+    this.listener = {
+      keyChanged: (database, key) => this.note(database, key, false),
+      keyRetimed: (database, key) => this.note(database, key, true),
+    };
+    this.context.effects.addKeyListener(this.listener);
   }
 
   remove(state: ModuleState): void {
-    if (this.states.delete(state) && this.states.size === 0) {
-      this.context.effects.removeKeyListener(this);
-    }
-  }
-
-  keyChanged(database: Database, key: Uint8Array): void {
-    this.note(database, key, false);
-  }
-
-  /** @internal */
-  keyRetimed(database: Database, key: Uint8Array): void {
-    this.note(database, key, true);
+    if (!this.states.delete(state) || this.states.size > 0 || this.listener === null) return;
+    this.context.effects.removeKeyListener(this.listener);
+    this.listener = null;
   }
 
   private note(database: Database, key: Uint8Array, isRetimed: boolean): void {
@@ -104,10 +106,10 @@ export class KeyEvents implements KeyListener {
 
   allKeysChanged(): void {
     const { databases, entries } = this.context.keyspace;
-    if (this.states.size === 0) return;
+    if (this.listener === null) return;
     for (const database of databases) {
       database.keys.forEach((entry) => {
-        this.keyChanged(database, entries.key(entry));
+        this.note(database, entries.key(entry), false);
       });
     }
   }

@@ -42,7 +42,6 @@ export class PrefixTable<Index extends Prefixed> {
 
   /** False if `covering` would find nothing. Every write asks this, so it allocates nothing. */
   mayCover(key: Uint8Array): boolean {
-    if (this.lengths.size === 0) return false;
     for (const length of this.lengths.keys())
       if (length <= key.length && this.fingerprints.has(fingerprintOf(key, length))) return true;
     return false;

@@ -132,6 +132,7 @@ export class Registry {
     keyspace.arena.outsideBytes += bytes;
     const catalog = this.catalog(database);
     catalog.prefixes.add(index);
+    this.host.watchKeys();
     if (catalog.scan.hasBegun) catalog.scan = new BackfillScan();
     if (cause !== null) index.startBackfill(cause, catalog.scan);
     return index;
