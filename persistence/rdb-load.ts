@@ -76,7 +76,7 @@ export interface LoadListener {
 export interface LoadInspector {
   /** @param offset - Where the field ends. */
   auxField(name: Uint8Array, value: Uint8Array, offset: number): void;
-  /** With this, each key is deleted once it is loaded. Returns false if the key has occurred before. */
+  /** With this, each key is freed once it is read. Returns false if the key has occurred before. */
   passKey?: (database: Database, ref: Ref) => boolean;
 }
 
@@ -535,7 +535,7 @@ export class RdbLoader {
   /** Adds the entry to the database, or deals with the reason why there is none. */
   private endKey(type: number, facts: KeyMetadata, ref: Ref): void {
     const { reader } = this;
-    const { keyspace, dropsExpired, listener } = this.options;
+    const { keyspace, dropsExpired, inspector, listener } = this.options;
     const { key, keyStart, keyEnd } = facts;
     if (reader.expiredFields.length > 0 && (ref !== NONE || reader.isExpiredValue)) {
       this.reportExpiredFields(key.subarray(keyStart, keyEnd));
@@ -561,7 +561,9 @@ export class RdbLoader {
       if (facts.expireAtMs > Number.MAX_SAFE_INTEGER) {
         keyspace.entries.setExactExpireAtMs(ref, this.expireAtMs);
       }
-      this.add(key, keyStart, keyEnd, ref);
+      if (inspector?.passKey === undefined) this.add(key, keyStart, keyEnd, ref);
+      else this.drop(ref, inspector.passKey(this.database, ref));
+      this.keysLoaded++;
     }
     if (this.reservation !== null) this.reservation.keysRead++;
     this.expireAtMs = NO_EXPIRY;
@@ -582,7 +584,7 @@ export class RdbLoader {
   }
 
   private add(key: Uint8Array, start: number, end: number, ref: Ref): void {
-    const { inspector, keyspace, replaces } = this.options;
+    const { keyspace, replaces } = this.options;
     const { database } = this;
     const hash = keyspace.hash.hash(key, start, end);
     if (database.keys instanceof Dict) database.keys.readAhead(hash);
@@ -596,14 +598,16 @@ export class RdbLoader {
       database.removeEntry(hash, previous);
     }
     database.putEntry(hash, NONE, ref);
-    if (inspector?.passKey !== undefined) {
-      if (!inspector.passKey(database, ref)) throw this.duplicate();
-      database.removeEntry(hash, ref);
-      keyspace.lazyFree.drain();
-      // A view would keep a large value's page until the next one is loaded.
-      if (keyspace.arena.pool.spareBytes > MAX_VIEWED_BYTES) keyspace.forgetViews();
-    }
-    this.keysLoaded++;
+  }
+
+  /** Frees a key that is only checked. */
+  private drop(ref: Ref, isNew: boolean): void {
+    const { keyspace } = this.options;
+    keyspace.releaseEntry(ref);
+    if (!isNew) throw this.duplicate();
+    keyspace.lazyFree.drain();
+    // A view would keep a large value's page until the next one is loaded.
+    if (keyspace.arena.pool.spareBytes > MAX_VIEWED_BYTES) keyspace.forgetViews();
   }
 
   private duplicate(): RdbFailure {

@@ -217,7 +217,7 @@ function readSettings(config: Config, args: readonly string[]): readonly (readon
 
 /** A file can contain any command, such as SHUTDOWN or MIGRATE. A check runs only those that build the data. */
 function actsBeyondData({ fullName, isWrite, runsScript }: CommandEntry): boolean {
-  if (/^(migrate$|cluster\|)/.test(fullName)) return true;
+  if (fullName === 'migrate' || fullName.startsWith('cluster|')) return true;
   return !isWrite && !runsScript && fullName !== 'select' && fullName !== 'script|load';
 }
 
