@@ -14,13 +14,14 @@ import { needsOf, Snapshot } from './snapshot.js';
 export class InitialData {
   private readonly snapshots = new WeakMap<PlainData, Snapshot>();
 
-  /** @param keepsKeys - Whether keys that exist keep their values. */
-  store(server: Server, client: InternalClient, data: PlainData, keepsKeys = false): void {
+  /** @param hasFiles - Whether the server stores its data. Keys that it has loaded then keep their values. */
+  store(server: Server, client: InternalClient, data: PlainData, hasFiles: boolean): void {
     const { keyspace } = server.context;
-    // A restore would rewrite the AOF, which takes longer than loading the usual few keys.
-    if (server.aof.state !== 'off' || !holdsNothing(server)) {
+    // A restore begins with a flush, and rewrites files.
+    if (hasFiles || server.aof.state !== 'off' || !holdsNothing(server)) {
+      const hasLoaded = hasFiles && keyspace.size > 0;
       const exists = (key: Buffer) => keyspace.databases[0]?.peek(key, 0, key.length) !== NONE;
-      return load(client, data, (key) => keepsKeys && exists(Buffer.from(key)));
+      return load(client, data, (key) => hasLoaded && exists(Buffer.from(key)));
     }
     let snapshot = this.snapshots.get(data);
     if (snapshot === undefined) {

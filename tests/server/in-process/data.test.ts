@@ -169,6 +169,39 @@ t.test('reset restores the initial data', async (t) => {
   t.strictSame(server.dump(), EVERYTHING);
 });
 
+t.test('every reset gives the data of startup, in the same order and with its TTLs', async (t) => {
+  const names = Array.from({ length: 700 }, (_, i) => `n${i}`);
+  const keys = Object.fromEntries(names.map((name) => [name, name]));
+  const data = { ...EVERYTHING, ...keys, large: new Set(names) };
+  const { server, call } = await startServer(t, { data });
+  const state = async () => [
+    server.dump(),
+    await call('KEYS', '*'),
+    await call('SMEMBERS', 'large'),
+    await call('OBJECT', 'ENCODING', 'scores'),
+  ];
+  const atStartup = await state();
+  data.large.clear();
+  for (let i = 0; i < 2; i++) {
+    await call('SPOP', 'large', 10);
+    await call('FUNCTION', 'LOAD', LIBRARY);
+    await server.clock.advance(20_000);
+    server.reset();
+    t.strictSame(await state(), atStartup);
+    t.strictSame(await call('FUNCTION', 'LIST'), []);
+  }
+  await server.restart({ keepData: false });
+  server.reset();
+  t.equal(await call('SCARD', 'large'), 700);
+});
+
+t.test('load replaces a key of another type, and its TTL', async (t) => {
+  const { server } = await startServer(t, { data: EVERYTHING });
+  const data = { list: 'text', session: 'kept', user: expiring('text', 5), name: ['item'] };
+  server.load(data);
+  t.strictSame(server.dump(), { ...EVERYTHING, ...data });
+});
+
 t.test('reset applies the initial settings', async (t) => {
   const { server, call } = await startServer(t, { data: { k: 'v' } });
   await call('CONFIG', 'SET', 'notify-keyspace-events', 'KEA', 'requirepass', 'secret');
