@@ -1,7 +1,7 @@
 /** Replies of a single value, such as a string, a number or an error: one method per RESP type. */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from './bytes/byte-views.js';
 import { MAX_DOUBLE, writeDouble } from './bytes/doubles.js';
-import { copyLong } from './bytes/native-copy.js';
+import { copyLong, moveBytes } from './bytes/native-copy.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
 import type { Refusal } from './refusals/refusal.js';
 import { BUFFER_BYTES, ReplyBuffer, SHORT_BYTES } from './reply-buffer.js';
@@ -130,9 +130,8 @@ export class ReplyValueWriter extends ReplyBuffer {
   /** A bulk string that holds an integer. A `number` must be a safe integer. */
   bulkInteger(value: number | bigint): void {
     if (typeof value === 'bigint') return this.latin1(value.toString());
-    this.header(Mark.bulk, integerLength(value));
-    this.room(MAX_HEADER_BYTES);
-    this.endLine(writeInteger(value, this.buffer, this.at));
+    this.room(2 * MAX_HEADER_BYTES);
+    this.endLine(writeInteger(value, this.buffer, this.shortHeader(integerLength(value))));
   }
 
   nil(): void {
@@ -152,16 +151,11 @@ export class ReplyValueWriter extends ReplyBuffer {
       return this.endLine(writeDouble(value, buffer, at + 1));
     }
     if (Number.isSafeInteger(value) && value !== 0) return this.bulkInteger(value);
-    // The header needs the length. So the text comes first, after room for a length of two digits.
-    const start = at + '$10\r\n'.length;
-    const end = writeDouble(value, buffer, start);
-    this.view.setInt32(at, SHORT_HEADERS[end - start] as number, true);
-    if (end - start > 9) {
-      buffer[start - 1] = LF;
-      return this.endLine(end);
-    }
-    for (let i = start; i < end; i++) buffer[i - 1] = buffer[i] as number;
-    this.endLine(end - 1);
+    // The header needs the length. So the text comes first, after room for a length of one digit.
+    const start = at + '$1\r\n'.length;
+    const length = writeDouble(value, buffer, start) - start;
+    if (length > 9) moveBytes(buffer, start + 1, start, start + length);
+    this.endLine(this.shortHeader(length) + length);
   }
 
   /** A double given as decimal text, for digits other than the shortest. */
@@ -217,17 +211,22 @@ export class ReplyValueWriter extends ReplyBuffer {
 
   private shortBulk(from: DataView, start: number, length: number): void {
     this.room(length + MAX_HEADER_BYTES);
-    const { view } = this;
-    let { at } = this;
+    const at = this.shortHeader(length);
+    copyWords(from, start, this.view, at, length);
+    this.endLine(at + length);
+  }
+
+  /** Writes the header of a bulk string below LONG_COPY_BYTES, and returns the offset of its contents. */
+  private shortHeader(length: number): number {
+    const { at, view } = this;
     view.setInt32(at, SHORT_HEADERS[length] as number, true);
-    at += 4;
-    if (length > 99) {
-      view.setInt16(at, CRLF, true);
-      at += 2;
-    } else if (length > 9) view.setUint8(at++, LF);
-    copyWords(from, start, view, at, length);
-    view.setInt16(at + length, CRLF, true);
-    this.at = at + length + 2;
+    if (length <= 9) return at + 4;
+    if (length <= 99) {
+      view.setUint8(at + 4, LF);
+      return at + 5;
+    }
+    view.setInt16(at + 4, CRLF, true);
+    return at + 6;
   }
 
   /** Writes CRLF at offset `at`. */

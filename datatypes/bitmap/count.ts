@@ -5,7 +5,7 @@ import { block, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js
 import type { Change } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
-import { isReversed, readPosition } from '../command/options.js';
+import { isReversed } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { BitopsWasm } from '../store/bitops-wasm.js';
 import { asString } from '../string/value.js';
@@ -47,10 +47,10 @@ const RANGE_ARGS = block(
 function readRange(call: Call, from: number): Range {
   const given = call.argc - from;
   if (given > 3) throw SYNTAX_ERROR;
-  const first = given > 0 ? readPosition(call, from) : 0;
+  const first = given > 0 ? call.int(from) : 0;
   const unitBits = given > 2 ? readUnit(call, from + 2) : 8;
   const hasLast = given > 1;
-  const last = hasLast ? readPosition(call, from + 1) : -1;
+  const last = hasLast ? call.int(from + 1) : -1;
   const reversed = hasLast && first < 0 && last < 0 && isReversed(call, from, first, last);
   return { first, last, hasLast, reversed, unitBits };
 }
@@ -120,7 +120,7 @@ export const bitpos = command(
     summary: 'Returns the offset of the first 1 or 0 bit in a string or a range of it.',
   },
   (call) => {
-    const bit = readPosition(call, 2);
+    const bit = call.int(2);
     if (bit !== 0 && bit !== 1) throw BIT_NOT_BINARY;
     const range = readRange(call, 3);
     const ref = asString(call, call.read(1));

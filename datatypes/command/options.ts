@@ -152,16 +152,6 @@ export function readExpireAt(
   return exactAtMs <= Number.MAX_SAFE_INTEGER ? Number(exactAtMs) : exactAtMs;
 }
 
-/**
- * Reads argument `i`, an int64, as a position in a string. It is rounded above 2^53, which is beyond any string.
- *
- * @throws {Refusal} NOT_AN_INTEGER
- */
-export function readPosition(call: Call, i: number): number {
-  const value = parseSafeInteger(call.buffer, call.start(i), call.end(i));
-  return Number.isNaN(value) ? Number(call.bigint(i)) : value;
-}
-
 /** Argument `i` as a double. @throws {Refusal} `otherwise`. */
 export function readDouble(call: Call, i: number, otherwise: Refusal): number {
   const { buffer } = call;
@@ -183,7 +173,7 @@ export function isReversed(call: Call, i: number, first: number, last: number): 
 
 /** Reads argument `i`, an integer of at least 1. Rounded above 2^53. @throws {Refusal} `otherwise` */
 export function readPositive(call: Call, i: number, otherwise: Refusal): number {
-  const value = Number(call.bigint(i, otherwise));
+  const value = call.int(i, otherwise);
   if (value < 1) throw otherwise;
   return value;
 }
@@ -198,7 +188,7 @@ export function readInt32(
   malformed: Refusal = NOT_AN_INTEGER,
   outOfRange: Refusal = OUT_OF_INT_RANGE,
 ): number {
-  const value = Number(call.bigint(i, malformed));
+  const value = call.int(i, malformed);
   if (value < INT32_MIN || value > INT32_MAX) throw outOfRange;
   return value;
 }
@@ -233,7 +223,7 @@ function readSeconds(call: Call, i: number): number {
  * @throws {Refusal} TIMEOUT_NOT_AN_INTEGER, TIMEOUT_NEGATIVE or TIMEOUT_OUT_OF_RANGE.
  */
 export function readMilliseconds(call: Call, i: number): number {
-  const timeoutMs = Number(call.bigint(i, TIMEOUT_NOT_AN_INTEGER));
+  const timeoutMs = call.int(i, TIMEOUT_NOT_AN_INTEGER);
   if (timeoutMs < 0) throw TIMEOUT_NEGATIVE;
   if (timeoutMs + call.clock.now() >= TIMEOUT_LIMIT_MS) throw TIMEOUT_OUT_OF_RANGE;
   return timeoutMs;

@@ -102,7 +102,7 @@ function readCommonOption(call: Call, i: number, options: SearchOptions): number
   else if (call.is(i, 'asc')) options.order = 'ascending';
   else if (call.is(i, 'desc')) options.order = 'descending';
   else if (call.is(i, 'count') && i + 1 < call.argc) {
-    options.count = Number(call.bigint(i + 1));
+    options.count = call.int(i + 1);
     if (options.count <= 0) throw SEARCH_COUNT_NOT_POSITIVE;
     return i + 1;
   } else return 0;

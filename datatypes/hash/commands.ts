@@ -17,6 +17,7 @@ function setPairs(call: Call): number {
   if (call.argc % 2 !== 0) throw wrongArity(call.text(0).toLowerCase());
   const hash = writeHash(call, 1);
   hash.prepare(call, 1, 2);
+  hash.expectPuts((call.argc - 2) >>> 1);
   const { buffer } = call;
   let added = 0;
   for (let i = 2; i < call.argc; i += 2) {

@@ -146,12 +146,13 @@ function expireBy(form: SetterForm): Command['run'] {
     const condition = readCondition(call, 3, fieldsAt);
     const count = readFieldCount(call, fieldsAt, 1);
     const expireTime = readExpireTime(call, 2, form);
-    if (call.bigint(2) < 0n) throw invalidExpire(form.name);
+    if (call.int(2) < 0) throw invalidExpire(form.name);
     const hash = writeHash(call, 1);
     const mayDiffer = hash.isVolatile;
     const isPast = isAlreadyPast(call, expireTime);
     const first = fieldsAt + 2;
     const done = new ArgumentList();
+    hash.expectExpiries(count);
     call.reply.array(count);
     for (let i = first; i < first + count; i++) {
       const start = call.start(i);

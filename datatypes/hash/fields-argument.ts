@@ -33,7 +33,7 @@ export function readFieldCount(
   step: number,
   otherwise: Refusal = BAD_NUMFIELDS,
 ): number {
-  const count = Number(call.bigint(fieldsAt + 1));
+  const count = call.int(fieldsAt + 1);
   if (count < 1 || count * step !== call.argc - fieldsAt - 2) throw otherwise;
   return count;
 }

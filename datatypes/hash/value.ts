@@ -23,6 +23,7 @@ import { filled } from '../store/collection.js';
 import { type FieldExpireTime, FieldTable } from '../store/encodings/field-table.js';
 import { Listpack } from '../store/encodings/listpack.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
+import { Replacements } from '../store/encodings/listpack-replacements.js';
 import { Encoding, NEVER, Type, ValueView } from '../store/entry.js';
 import { FieldSampler } from './field-sampler.js';
 
@@ -51,8 +52,12 @@ export class HashValue {
   private isPackedTable = false;
   /** The position behind the pair that `put` has last overwritten: often the next field to be set is there. */
   private nextPacked = 0;
+  /** See `expectPuts`. */
+  private replacements: Replacements | null = null;
   /** Whether the listpack was made with room for fields to come. */
   private hasRoom = false;
+  /** See `expectExpiries`. */
+  private expiriesToCome = 0;
   /** Whether `find` found its field. */
   found = false;
   /** How many expired fields `put` has overwritten. */
@@ -79,7 +84,9 @@ export class HashValue {
     this.table = null;
     this.isPackedTable = false;
     this.nextPacked = 0;
+    this.replacements = null;
     this.hasRoom = false;
+    this.expiriesToCome = 0;
     this.overwrittenExpired = 0;
     this.nowMs = keyspace.onExpiry === OnExpiry.ignore ? 0 : expiredBefore(keyspace.clock);
     if (ref === NONE) return this;
@@ -239,9 +246,10 @@ export class HashValue {
     const p = isNext ? nextPacked : listpack.find(listpack.first(), bytes, start, end, 1);
     this.nextPacked = 0;
     if (p !== 0) {
-      this.nextPacked = listpack.next(
-        listpack.replace(listpack.next(p), value, valueStart, valueEnd),
-      );
+      const at = listpack.next(p);
+      if (this.replacements === null) listpack.replace(at, value, valueStart, valueEnd);
+      else this.replacements.add(at, value, valueStart, valueEnd);
+      this.nextPacked = listpack.next(at);
       if (this.isPackedTable) this.unpackIfLarge();
       return false;
     }
@@ -253,6 +261,18 @@ export class HashValue {
       this.leaveListpack();
     }
     return true;
+  }
+
+  /** Called before `count` calls of `put`. Their values must stay where they are, and cannot be read, until `writeBack`. */
+  expectPuts(count: number): void {
+    if (count > 1 && this.table === null && !this.isPackedTable)
+      this.replacements = new Replacements(this.listpack);
+  }
+
+  private applyReplacements(): void {
+    this.replacements?.apply();
+    this.replacements = null;
+    this.nextPacked = 0;
   }
 
   /** Removes a field. Returns false when it does not exist. */
@@ -304,6 +324,7 @@ export class HashValue {
   /** Gives up the encoding `listpack`, whatever the size. */
   leaveListpack(): void {
     if (this.table !== null || this.isPackedTable) return;
+    this.applyReplacements();
     this.isPackedTable = true;
     this.keyspace.entries.setEncoding(this.ref, Encoding.packedTable);
     this.unpackIfLarge();
@@ -321,18 +342,27 @@ export class HashValue {
     if (!isSmall) this.unpack();
   }
 
+  /** Called before `count` fields get an expire time, for which a listpack has no place. */
+  expectExpiries(count: number): void {
+    this.expiriesToCome = count;
+  }
+
   /** Converts a listpack to a hash table. */
   private unpack(): FieldTable {
+    this.applyReplacements();
     const { keyspace, listpack, ref } = this;
     const { entries } = keyspace;
     // The listpack may have moved since the entry was last updated. There may be no memory for the table.
     listpack.leaveEntry();
     entries.setValue(ref, listpack.block);
     const table = filled(this.tables.create(), (next) => {
+      const { size } = this;
+      const hasRoom = 2 * this.expiriesToCome > size;
+      if (size > 0) next.fields.reserve(size);
       const add: PairVisitor = (field, value) => {
         const hash = keyspace.hash.hash(field.bytes, field.start, field.end);
         const { bytes, start, end } = value;
-        next.add(hash, field.bytes, field.start, field.end, bytes, start, end, NEVER);
+        next.add(hash, field.bytes, field.start, field.end, bytes, start, end, NEVER, hasRoom);
       };
       for (let p = listpack.first(); p !== 0; ) p = this.visitPacked(p, add);
     });
@@ -351,6 +381,7 @@ export class HashValue {
       db.setHasVolatileFields(this.ref, this.table.hasVolatileFields);
       return;
     }
+    this.applyReplacements();
     if (this.hasRoom) this.listpack.trim();
     this.ref = db.storePacked(this.ref, this.listpack);
   }

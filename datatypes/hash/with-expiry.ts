@@ -127,6 +127,7 @@ function setAll(call: Call, request: ExpiryRequest): void {
   const { buffer, effects } = call;
   const expired = new ArgumentList();
   const atMs = (given & SetOption.keepTtl) !== 0 ? KEEP_TTL : expireTime;
+  hash.expectPuts(count);
   for (let i = first; i < first + count * 2; i += 2) {
     const before = hash.overwrittenExpired;
     const valueStart = call.start(i + 1);
@@ -203,6 +204,7 @@ const hgetex = command(
     const persists = (given & SetOption.persist) !== 0;
     const isPast = expireTime !== NEVER && isAlreadyPast(call, expireTime);
     const done = new ArgumentList();
+    hash.expectExpiries(count);
     call.reply.array(count);
     for (let i = first; i < first + count; i++) {
       replyValue(call, hash, i);

@@ -42,8 +42,8 @@ export interface SetterForm extends TimeForm {
 }
 
 const SCALE = 1000n;
-/** Below this amount, seconds or milliseconds can be computed exactly as numbers. */
-const PLAIN_LIMIT = 1e12;
+/** Below this many milliseconds, the sum with a date is exact as a number. */
+const PLAIN_LIMIT = 1e15;
 
 const EXPIRE_SPEC = {
   group: 'generic',
@@ -206,7 +206,8 @@ export function conditionAllows(condition: number, current: ExpireTime, atMs: Ex
 export function readExpireTime(call: Call, i: number, form: SetterForm): ExpireTime {
   const baseMs = form.relative ? call.clock.now() : 0;
   const plain = parseSafeInteger(call.buffer, call.start(i), call.end(i));
-  if (Math.abs(plain) < PLAIN_LIMIT) return (form.inSeconds ? plain * 1000 : plain) + baseMs;
+  const plainMs = form.inSeconds ? plain * 1000 : plain;
+  if (Math.abs(plainMs) < PLAIN_LIMIT) return plainMs + baseMs;
   const exact = call.bigint(i);
   const ms = form.inSeconds ? exact * SCALE : exact;
   const atMs = ms + BigInt(baseMs);

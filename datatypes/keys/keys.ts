@@ -4,6 +4,7 @@ import { globMatch, literalEnd } from '../../protocol/bytes/glob.js';
 import { key, keyArg, pattern } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
+import { forEachKey } from '../command/each-key.js';
 import type { Database } from '../keyspace/database.js';
 import { OnExpiry } from '../keyspace/expired-keys.js';
 import { RemovalReason } from '../keyspace/removal-reason.js';
@@ -51,13 +52,21 @@ export const unlink = command(
 
 /** DEL and UNLINK. They differ only in how large values are freed. */
 function deleteAll(call: Call, removal: RemovalReason): void {
-  let deleted = 0;
-  for (let i = 1; i < call.argc; i++) {
-    if (!call.db.delete(call.buffer, call.start(i), call.end(i), removal)) continue;
+  const deleted = forEachKey(call, 1, (_, i) => {
+    if (!call.db.delete(call.buffer, call.start(i), call.end(i), removal)) return false;
     call.changed(i, EventClass.generic, 'del');
-    deleted++;
-  }
+    return true;
+  });
   call.reply.integer(deleted);
+}
+
+function isThere(call: Call, i: number): boolean {
+  return call.inspect(i) !== NONE;
+}
+
+/** Updates the access time even for a client with CLIENT NO-TOUCH on. */
+function touchKey(call: Call, i: number): boolean {
+  return call.db.findForRead(call.buffer, call.start(i), call.end(i), true) !== NONE;
 }
 
 export const exists = command(
@@ -74,11 +83,7 @@ export const exists = command(
     complexity: 'O(N) for N keys.',
     summary: 'Counts how many of the given keys exist. A repeated key counts each time.',
   },
-  (call) => {
-    let count = 0;
-    for (let i = 1; i < call.argc; i++) if (call.inspect(i) !== NONE) count++;
-    call.reply.integer(count);
-  },
+  (call) => call.reply.integer(forEachKey(call, 1, isThere)),
   FAST_PATH,
 );
 
@@ -96,15 +101,7 @@ export const touch = command(
     complexity: 'O(N) for N keys.',
     summary: 'Marks keys as recently used and returns how many of them exist.',
   },
-  (call) => {
-    const { db, buffer } = call;
-    let count = 0;
-    for (let i = 1; i < call.argc; i++) {
-      // Updates the access time even for a client with CLIENT NO-TOUCH on.
-      if (db.findForRead(buffer, call.start(i), call.end(i), true) !== NONE) count++;
-    }
-    call.reply.integer(count);
-  },
+  (call) => call.reply.integer(forEachKey(call, 1, touchKey)),
   FAST_PATH,
 );
 

@@ -5,7 +5,6 @@ import { NO_SUCH_KEY } from '../../protocol/refusals/common.js';
 import { type CommandSpec, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
-import { readPosition } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import { blmove, brpoplpush, lmove, rpoplpush } from './move.js';
@@ -111,7 +110,7 @@ const lindex = command(
     // Like Valkey, which does not validate the index when the key is missing.
     const ref = call.readAs(1, Type.list);
     if (ref === NONE) return call.reply.nil();
-    const index = readPosition(call, 2);
+    const index = call.int(2);
     const cursor = listsOf(call.keyspace).open(ref);
     if (cursor.moveTo(index < 0 ? index + cursor.length : index)) replyElement(call, cursor);
     else call.reply.nil();
@@ -133,8 +132,8 @@ const lrange = command(
     summary: 'Returns the list elements in an index range.',
   },
   (call) => {
-    const from = readPosition(call, 2);
-    const to = readPosition(call, 3);
+    const from = call.int(2);
+    const to = call.int(3);
     const ref = call.readAs(1, Type.list);
     if (ref === NONE) return call.reply.emptyArray();
     const { first, count } = rangeOf(from, to, listsOf(call.keyspace).length(ref));
@@ -185,7 +184,7 @@ const lset = command(
  * from a primary or an AOF, it has that meaning.
  */
 function readSetIndex(call: Call): number {
-  const index = readPosition(call, 2);
+  const index = call.int(2);
   if (index === (index | 0) || !call.mustObey) return index;
   return Number(BigInt.asIntN(32, call.bigint(2)));
 }
@@ -203,8 +202,8 @@ const ltrim = command(
     summary: 'Trims a list to an index range.',
   },
   (call) => {
-    const from = readPosition(call, 2);
-    const to = readPosition(call, 3);
+    const from = call.int(2);
+    const to = call.int(3);
     const lists = listsOf(call.keyspace);
     let ref = call.writeAs(1, Type.list);
     if (ref === NONE) return call.reply.ok();

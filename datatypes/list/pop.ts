@@ -69,7 +69,7 @@ function popOne(call: Call, i: number, ref: Ref, end: End): void {
 }
 
 function popSeveral(call: Call, end: End): void {
-  const count = Number(call.bigint(2, MUST_BE_POSITIVE));
+  const count = call.int(2, MUST_BE_POSITIVE);
   if (count < 0) throw MUST_BE_POSITIVE;
   const ref = call.writeAs(1, Type.list);
   if (ref === NONE) return call.reply.nilArray();

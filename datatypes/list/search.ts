@@ -7,14 +7,13 @@ import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command } from '../command/command.js';
-import { readPosition } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import { End, listsOf } from './value.js';
 
 /** Argument `i` as an int64 other than INT64_MIN, whose negative is no int64. Rounded beyond 2^53. */
 function readSigned(call: Call, i: number): number {
-  const value = readPosition(call, i);
+  const value = call.int(i);
   if (value === Number(INT64_MIN) && call.bigint(i) === INT64_MIN) throw OUT_OF_LONG_RANGE;
   return value;
 }
@@ -119,7 +118,7 @@ function readLposOptions(call: Call): LposOptions {
 }
 
 function readNatural(call: Call, i: number, otherwise: Refusal): number {
-  const value = Number(call.bigint(i, otherwise));
+  const value = call.int(i, otherwise);
   if (value < 0) throw otherwise;
   return value;
 }

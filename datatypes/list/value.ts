@@ -392,10 +392,7 @@ function replyPacked(
 ): void {
   let p = listpack.seek(first);
   for (let i = 0; i < count; i++) {
-    listpack.readText(p);
-    const { source, start, end } = listpack;
-    if (listpack.isInteger) reply.bulk(source, start, end);
-    else reply.bulkFrom(listpack.block, source, start, end);
+    listpack.replyWith(p, reply);
     p = back ? listpack.previous(p) : listpack.next(p);
   }
 }

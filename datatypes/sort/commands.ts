@@ -32,7 +32,6 @@ import type { Change } from '../../protocol/versions.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
-import { readPosition } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { keySlot, patternSlot } from '../keyspace/slots.js';
 import { NONE } from '../store/arena.js';
@@ -181,8 +180,8 @@ function readSortOptions(call: Call, stores: boolean): SortOptions {
     else if (call.is(i, 'desc')) options.descending = true;
     else if (call.is(i, 'alpha')) options.alpha = true;
     else if (call.is(i, 'limit') && left >= 2) {
-      options.offset = readPosition(call, ++i);
-      options.count = readPosition(call, ++i);
+      options.offset = call.int(++i);
+      options.count = call.int(++i);
     } else if (stores && call.is(i, 'store') && left >= 1) options.storeAt = ++i;
     else if (call.is(i, 'by') && left >= 1) {
       options.by = readPattern(call.bytes(++i));

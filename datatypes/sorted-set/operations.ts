@@ -5,7 +5,7 @@ import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { type CommandSpec, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
-import { readDouble, readLimit, readPosition } from '../command/options.js';
+import { readDouble, readLimit } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { ElementBatch } from '../store/dict-segment.js';
 import type { LargeSortedSet, MemberSelector } from './large.js';
@@ -54,7 +54,7 @@ interface Combination {
 
 /** Reads `numkeys key [key ...]` from argument `at` on. */
 function readInputs(call: Call, at: number, name: string): Operand[] {
-  const keys = readPosition(call, at);
+  const keys = call.int(at);
   if (keys < 1) throw noInputKeys(name);
   if (keys > call.argc - at - 1) throw SYNTAX_ERROR;
   call.heap.reserve(keys * HeapBytes.setEntry);

@@ -100,7 +100,7 @@ function popSome(call: Call, end: End): void {
 
 /** Argument `i` as a count. @throws {Refusal} MUST_BE_POSITIVE when it is negative. */
 function readCount(call: Call, i: number): number {
-  const count = Number(call.bigint(i, MUST_BE_POSITIVE));
+  const count = call.int(i, MUST_BE_POSITIVE);
   if (count < 0) throw MUST_BE_POSITIVE;
   return count;
 }

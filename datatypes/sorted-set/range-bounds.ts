@@ -4,7 +4,6 @@ import { compareBytes } from '../../protocol/bytes/compare.js';
 import { formatDouble, parseHexadecimal, parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
 import type { Call } from '../command/call.js';
-import { readPosition } from '../command/options.js';
 import type { MemberTest, SortedSet } from './sorted-set.js';
 
 /** A range by score or by member. */
@@ -161,7 +160,7 @@ export interface RankRange {
 
 /** Reads arguments `startAt` and `stopAt` as ranks. @throws {Refusal} NOT_AN_INTEGER */
 export function readRankRange(call: Call, startAt: number, stopAt: number): RankRange {
-  return { start: readPosition(call, startAt), stop: readPosition(call, stopAt) };
+  return { start: call.int(startAt), stop: call.int(stopAt) };
 }
 
 /** Resolves a range of ranks for a set of `size` members. */

@@ -15,7 +15,6 @@ import {
 } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
-import { readPosition } from '../command/options.js';
 import {
   hasMixedScores,
   limitSpan,
@@ -65,8 +64,8 @@ function readRangeOptions(call: Call, form: RangeForm): RangeRequest {
     if (!form.stores && call.is(i, 'withscores')) withScores = true;
     else if (!form.stores && call.is(i, 'xx')) mustExist = true;
     else if (call.is(i, 'limit') && i + 2 < call.argc) {
-      offset = readPosition(call, i + 1);
-      count = readPosition(call, i + 2);
+      offset = call.int(i + 1);
+      count = call.int(i + 2);
       i += 2;
     } else if (backwards === 'unset' && call.is(i, 'rev')) backwards = true;
     else if (by === 'unset' && call.is(i, 'bylex')) by = 'lex';

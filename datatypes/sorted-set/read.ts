@@ -205,8 +205,7 @@ const zscan = command(
         listpack.readText(p);
         p = listpack.next(p);
         if (!addMember(listpack.source, listpack.start, listpack.end)) continue;
-        listpack.readText(p);
-        reply.bulk(listpack.source, listpack.start, listpack.end);
+        listpack.replyWith(p, reply);
       }
     }
     reply.resolveScan(header, next, count);

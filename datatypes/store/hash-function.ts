@@ -12,6 +12,13 @@ export class KnownHash {
     return start === this.start && end === this.end && bytes === this.bytes;
   }
 
+  set(bytes: Uint8Array, start: number, end: number, hash: number): void {
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    this.hash = hash;
+  }
+
   /** Must be called before the bytes change. */
   forget(): void {
     this.start = -1;

@@ -232,7 +232,7 @@ function requireGroup(call: Call, stream: Stream | null): [Stream, ConsumerGroup
 
 /** Reads argument 4, the minimum idle time, in ms. */
 function readIdle(call: Call, name: string): number {
-  return Math.max(0, Number(call.bigint(4, invalidClaimArgument('min-idle-time', name))));
+  return Math.max(0, call.int(4, invalidClaimArgument('min-idle-time', name)));
 }
 
 /** Reads the options of XCLAIM from argument `from` on. */
@@ -251,9 +251,9 @@ function readOptions(call: Call, from: number): ClaimOptions {
     if (call.is(i, 'force')) options.force = true;
     else if (call.is(i, 'justid')) options.justIds = true;
     else if (call.is(i, 'idle') && more) {
-      options.deliveredAtMs = nowMs - Number(call.bigint(++i, invalid('IDLE')));
+      options.deliveredAtMs = nowMs - call.int(++i, invalid('IDLE'));
     } else if (call.is(i, 'time') && more) {
-      options.deliveredAtMs = Number(call.bigint(++i, invalid('TIME')));
+      options.deliveredAtMs = call.int(++i, invalid('TIME'));
     } else if (call.is(i, 'retrycount') && more) {
       const count = countOf(call.bigint(++i, invalid('RETRYCOUNT')));
       options.deliveries = count < 0 ? null : count;

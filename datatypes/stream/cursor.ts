@@ -74,7 +74,7 @@ export class StreamCursor {
     const { nodes } = this.stream as StreamEntries;
     nodes.readId(place, node.base);
     node.open(nodes.word(place, 0));
-    if (this.backwards ? node.last() : node.first()) this.step = Step.inside;
+    if (this.backwards ? node.last() : node.seek(this.start)) this.step = Step.inside;
     else this.leaveNode();
   }
 

@@ -51,7 +51,7 @@ const stream = command(
     const isFull =
       call.is(3, 'full') && (call.argc === 4 || (call.argc === 6 && call.is(4, 'count')));
     if (!isFull) throw wrongSubcommandArity(call.text(1), 'XINFO');
-    const count = call.argc === 4 ? DEFAULT_COUNT : Number(call.bigint(5));
+    const count = call.argc === 4 ? DEFAULT_COUNT : call.int(5);
     if (count < 0) replyFull(call, found, DEFAULT_COUNT);
     else replyFull(call, found, count === 0 ? Number.POSITIVE_INFINITY : count);
   },

@@ -71,11 +71,11 @@ function readRange(call: Call): PendingRange {
   let at = 3;
   let minIdleMs = 0;
   if (call.is(3, 'idle')) {
-    minIdleMs = Number(call.bigint(4));
+    minIdleMs = call.int(4);
     if (call.argc < 8) throw SYNTAX_ERROR;
     at = 5;
   }
-  const count = Math.max(0, Number(call.bigint(at + 2)));
+  const count = Math.max(0, call.int(at + 2));
   const start = readStart(call, at, new StreamId());
   const end = readEnd(call, at + 1, new StreamId());
   return { minIdleMs, start, end, count, consumerAt: at + 3 < call.argc ? at + 3 : 0 };

@@ -108,7 +108,7 @@ function readCount(call: Call): number {
   let count = Number.POSITIVE_INFINITY;
   for (let i = 4; i < call.argc; i += 2) {
     if (!call.is(i, 'count') || i + 1 === call.argc) throw SYNTAX_ERROR;
-    count = Math.max(0, Number(call.bigint(i + 1)));
+    count = Math.max(0, call.int(i + 1));
   }
   return count;
 }

@@ -17,7 +17,7 @@ import type { Change } from '../../protocol/versions.js';
 import { blockForKeys } from '../command/blocking.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
-import { readMilliseconds, readPosition } from '../command/options.js';
+import { readMilliseconds } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import { Type } from '../store/entry.js';
@@ -217,7 +217,7 @@ function readRequest(call: Call, forGroup: boolean, other: GroupReading | null):
     if (call.is(i, 'block') && more > 0) {
       request.timeoutMs = readMilliseconds(call, ++i);
     } else if (call.is(i, 'count') && more > 0) {
-      const count = readPosition(call, ++i);
+      const count = call.int(++i);
       request.count = count > 0 ? count : Number.POSITIVE_INFINITY;
     } else if (call.is(i, 'streams') && more > 0) {
       request.keysAt = i + 1;

@@ -110,18 +110,7 @@ export function replyEntry(call: Call, node: StreamNode, more = 0): void {
   replyId(call, node.id);
   reply.array(node.fieldCount * 2);
   node.startFields();
-  while (node.nextField()) {
-    node.readField();
-    replyShown(call, node);
-    node.readValue();
-    replyShown(call, node);
-  }
-}
-
-function replyShown(call: Call, node: StreamNode): void {
-  const { listpack: pack } = node;
-  if (pack.isInteger) call.reply.bulk(pack.source, pack.start, pack.end);
-  else call.reply.bulkFrom(pack.block, pack.source, pack.start, pack.end);
+  while (node.nextField()) node.replyWithField(reply);
 }
 
 export const EXCLUSIVE_RANGES: Change = {

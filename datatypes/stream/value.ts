@@ -102,6 +102,8 @@ export class Stream extends Collection {
   private at = 0;
   /** The position of `node` in the index. */
   private readonly place = new RecordPlace();
+  /** Whether `node` is where `find` has left it. Pending entries are looked up in order, so the next is often near. */
+  private hasFound = false;
   // The objects that the getters of these IDs return, reused to avoid allocations.
   private readonly last = new StreamId();
   private readonly first = new StreamId();
@@ -118,6 +120,7 @@ export class Stream extends Collection {
   protected openState(words: Int32Array, at: number): void {
     this.words = words;
     this.at = at;
+    this.hasFound = false;
     this.nodes.open(words, at + NODES);
     this.groups.open(words, at + GROUPS);
   }
@@ -225,6 +228,7 @@ export class Stream extends Collection {
   /** Opens the node at `place`, if there is one. Returns whether there is. */
   private openNode(isThere: boolean): boolean {
     const { node, nodes, place } = this;
+    this.hasFound = false;
     if (!isThere) return false;
     nodes.readId(place, node.base);
     node.open(nodes.word(place, 0));
@@ -234,13 +238,10 @@ export class Stream extends Collection {
   /** Looks for an entry that is not deleted. If there is one, `node` is then at it. */
   find(id: StreamId): boolean {
     const { node, nodes } = this;
-    if (this.length === 0 || !this.openNode(nodes.seekBelow(id, this.place))) return false;
-    let order = -1;
-    for (let more = node.first(); more; more = node.next()) {
-      order = node.id.compare(id);
-      if (order >= 0) break;
-    }
-    return order === 0 && !node.isDeleted;
+    if (this.length === 0 || !nodes.seekBelow(id, this.place)) return false;
+    if (!this.hasFound || node.listpack.block !== nodes.word(this.place, 0)) this.openNode(true);
+    this.hasFound = true;
+    return node.seek(id) && node.id.equals(id) && !node.isDeleted;
   }
 
   /** Removes an entry. Returns false when there is none. The caller updates `firstId` and `maxDeletedId`. */

@@ -15,6 +15,7 @@ import {
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { forEachKey } from '../command/each-key.js';
 import { NONE } from '../store/arena.js';
 import { NEVER, Type } from '../store/entry.js';
 import { decr, decrby, incr, incrby, incrbyfloat } from './increment.js';
@@ -118,15 +119,20 @@ const mget = command(
     summary: 'Reads several strings. Returns nil for a key that is missing or has another type.',
   },
   (call) => {
-    const { entries } = call.keyspace;
     call.reply.array(call.argc - 1);
-    for (let i = 1; i < call.argc; i++) {
-      const ref = call.read(i);
-      replyString(call, ref !== NONE && entries.type(ref) === Type.string ? ref : NONE);
-    }
+    forEachKey(call, 1, replyIfString);
   },
   FAST_PATH,
 );
+
+function replyIfString(call: Call, i: number): void {
+  const ref = call.read(i);
+  replyString(call, ref !== NONE && call.keyspace.entries.type(ref) === Type.string ? ref : NONE);
+}
+
+function setPair(call: Call, i: number): void {
+  setArgument(call, i, i + 1, NEVER);
+}
 
 /** @throws {Refusal} wrongArity when a key has no value. */
 function requirePairs(call: Call, name: string): void {
@@ -148,7 +154,7 @@ const mset = command(
   },
   (call) => {
     requirePairs(call, 'mset');
-    for (let i = 1; i < call.argc; i += 2) setArgument(call, i, i + 1, NEVER);
+    forEachKey(call, 2, setPair);
     call.reply.ok();
   },
   FAST_PATH,
@@ -171,7 +177,7 @@ const msetnx = command(
     for (let i = 1; i < call.argc; i += 2) {
       if (call.write(i) !== NONE) return call.reply.integer(0);
     }
-    for (let i = 1; i < call.argc; i += 2) setArgument(call, i, i + 1, NEVER);
+    forEachKey(call, 2, setPair);
     call.reply.integer(1);
   },
   FAST_PATH,

@@ -15,7 +15,6 @@ import {
 import { integer, key, keyArg, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
-import { readPosition } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type, ValueView } from '../store/entry.js';
@@ -41,8 +40,7 @@ export function readLcsOptions(call: Call, from: number, inputsAt = 0): LcsOptio
     else if (call.is(i, 'idx')) idx = true;
     else if (call.is(i, 'len')) len = true;
     else if (call.is(i, 'withmatchlen')) withMatchLength = true;
-    else if (call.is(i, 'minmatchlen') && i + 1 < call.argc)
-      minMatchLength = readPosition(call, ++i);
+    else if (call.is(i, 'minmatchlen') && i + 1 < call.argc) minMatchLength = call.int(++i);
     else throw SYNTAX_ERROR;
   }
   if (len && idx) throw LCS_LEN_AND_IDX;

@@ -6,7 +6,7 @@ import { OFFSET_OUT_OF_RANGE } from '../../protocol/refusals/strings.js';
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
-import { isReversed, readPosition } from '../command/options.js';
+import { isReversed } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { NEVER } from '../store/entry.js';
 import { asString, checkStringLength } from './value.js';
@@ -72,7 +72,7 @@ export const setrange = command(
   },
   (call) => {
     const { db } = call;
-    const offset = readPosition(call, 2);
+    const offset = call.int(2);
     if (offset < 0) throw OFFSET_OUT_OF_RANGE;
     let ref = asString(call, call.write(1));
     const oldLength = ref === NONE ? 0 : db.stringAt(ref).length;
@@ -96,8 +96,8 @@ export const setrange = command(
 
 /** Replies with the bytes from offset argument 2 to argument 3, both included. Negative offsets count from the end. */
 function replyRange(call: Call): void {
-  let first = readPosition(call, 2);
-  let last = readPosition(call, 3);
+  let first = call.int(2);
+  let last = call.int(3);
   const ref = asString(call, call.read(1));
   if (ref === NONE) return call.reply.bulk(EMPTY);
   const { block, bytes, start, length } = call.db.stringAt(ref);

@@ -2,7 +2,7 @@
 import { toLatin1, writeLatin1 } from './bytes.js';
 import { EXACT_TENS, productError } from './exact-product.js';
 import { formatInFixedPoint } from './fixed-point.js';
-import { grisuDigits, LOWER_DIGITS } from './grisu.js';
+import { grisuDigits, LOWER_DIGITS, MILLION, millionthsOf } from './grisu.js';
 import { writeInt64Text } from './int64-text.js';
 import { parseSafeInteger, writeDigits, writeInteger } from './numbers.js';
 
@@ -154,8 +154,16 @@ export const MAX_DOUBLE = 32;
  */
 export function writeDouble(value: number, into: Uint8Array, at: number): number {
   const isExact = Number.isInteger(value) && value !== 0 && Math.abs(value) <= EXACT_INTEGER_MAX;
-  if (!isExact) return writeScientific(value, into, at);
-  return writeInt64Text(value, value | 0, into, at);
+  if (isExact) return writeInt64Text(value, value | 0, into, at);
+  const millionths = millionthsOf(Math.abs(value));
+  if (Number.isNaN(millionths)) return writeScientific(value, into, at);
+  const whole = Math.trunc(Math.abs(value));
+  const point = writeInteger(whole, into, value < 0 ? writeWord('-', into, at) : at);
+  let end = point + '.000000'.length;
+  writeDigits(millionths - whole * MILLION, into, point, end);
+  into[point] = POINT;
+  while (into[end - 1] === ZERO) end--;
+  return end;
 }
 
 /** As `writeDouble`, but returns the text. */

@@ -1,5 +1,5 @@
 /** A buffer that grows as bytes are appended. */
-import { Copier, withView } from './byte-views.js';
+import { ByteViews, Copier, withView } from './byte-views.js';
 import { integerLength, writeInteger } from './numbers.js';
 import { SpareBuffer } from './spare-buffer.js';
 
@@ -10,6 +10,22 @@ const SHORT_TEXT = 24;
 /** Looked up once: while a library such as ioredis has a subclass of String, each method call on a string is slow. */
 const { charCodeAt } = String.prototype;
 
+const LABEL_BYTES = 16;
+
+/** A constant ASCII text of at most 16 characters, as two doubles: see `GrowingBytes.label`. ASCII is never NaN. */
+export class Label {
+  readonly length: number;
+  readonly first: number;
+  readonly second: number;
+
+  constructor(text: string) {
+    const bytes = Buffer.from(text.padEnd(LABEL_BYTES));
+    this.length = text.length;
+    this.first = bytes.readDoubleLE(0);
+    this.second = bytes.readDoubleLE(8);
+  }
+}
+
 export class GrowingBytes {
   /** The contents are `bytes[0, used)`. */
   bytes: Buffer;
@@ -17,6 +33,7 @@ export class GrowingBytes {
 
   private readonly smallestBytes: number;
   private readonly copier = new Copier();
+  private readonly views = new ByteViews();
   private readonly spare = new SpareBuffer();
 
   constructor(smallestBytes: number) {
@@ -44,6 +61,16 @@ export class GrowingBytes {
     this.reserve(length);
     this.copier.copy(source, start, end, this.bytes, this.used);
     this.used += length;
+  }
+
+  /** Appends a constant text, without a loop. */
+  label({ length, first, second }: Label): void {
+    this.reserve(LABEL_BYTES);
+    const { used } = this;
+    const view = this.views.of(this.bytes);
+    view.setFloat64(used, first, true);
+    view.setFloat64(used + 8, second, true);
+    this.used = used + length;
   }
 
   /** Appends a Latin-1 text. */

@@ -18,6 +18,9 @@ export const COPIES_SHARED_FAST = HAS_NODE_BUFFER;
 const MIN_FILLED_COPY_BYTES = COPIES_SHARED_FAST ? 256 : 2 ** 53;
 const MIN_FILLED_MOVE_BYTES = COPIES_SHARED_FAST ? 512 : 2 ** 53;
 
+/** Below this length, a loop over words is faster than a native call. */
+const MIN_NATIVE_MOVE_BYTES = 256;
+
 const fill: (this: Uint8Array, pattern: Uint8Array, start: number, end: number) => void =
   Buffer.prototype.fill;
 
@@ -76,10 +79,27 @@ export function zeroBytes(bytes: ViewedBytes, start: number, end: number): void 
 
 /** Like `bytes.copyWithin(at, start, end)`. Both ranges must be within `bytes`, and may overlap. */
 export function moveBytes(bytes: ViewedBytes, at: number, start: number, end: number): void {
+  const { view } = bytes;
+  if (view !== undefined && end - start < MIN_NATIVE_MOVE_BYTES) {
+    moveWords(view, at - start, start, end);
+    return;
+  }
   const isAligned = ((at - start) & 7) === 0;
   if (end - start < MIN_FILLED_MOVE_BYTES || isAligned || !isShared(bytes)) {
     bytes.copyWithin(at, start, end);
   } else moveInPieces(bytes, at, start, end - start);
+}
+
+/** Begins at the side towards which it moves, so that it overwrites nothing that is still to be moved. */
+function moveWords(view: DataView, by: number, start: number, end: number): void {
+  let i = by < 0 ? start : end;
+  if (by < 0) {
+    for (; i + 4 <= end; i += 4) view.setInt32(i + by, view.getInt32(i, true), true);
+    for (; i < end; i++) view.setUint8(i + by, view.getUint8(i));
+  } else {
+    for (; i - 4 >= start; i -= 4) view.setInt32(i - 4 + by, view.getInt32(i - 4, true), true);
+    for (; i > start; i--) view.setUint8(i - 1 + by, view.getUint8(i - 1));
+  }
 }
 
 function moveInPieces(bytes: ViewedBytes, at: number, start: number, length: number): void {

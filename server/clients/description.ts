@@ -1,8 +1,7 @@
 /** A client in one line, as CLIENT LIST, CLIENT INFO and the log show it. */
 
-import { withView } from '../../protocol/bytes/byte-views.js';
 import { untilZero } from '../../protocol/bytes/bytes.js';
-import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
+import { GrowingBytes, Label } from '../../protocol/bytes/growing-bytes.js';
 import type { WaitingOutput } from './reply-buffers.js';
 import type { Client } from './state/client.js';
 import { CAPABILITY_REDIRECT, type ClientIdentity } from './state/identity.js';
@@ -79,9 +78,8 @@ export function writeClient(
   usage: ClientUsage,
   redacted = false,
 ): void {
-  line.text(connectionPart(client));
   for (const { label, read } of LABELED_FIELDS) {
-    line.copy(label, 0, label.length);
+    line.label(label);
     const value = read(client, usage, redacted);
     if (typeof value === 'number') line.integer(value);
     else line.text(value);
@@ -91,6 +89,10 @@ export function writeClient(
 type Field = (client: Client, usage: ClientUsage, redacted: boolean) => string | number;
 
 const FIELDS: Readonly<Record<string, Field>> = {
+  id: ({ id }) => id,
+  addr: ({ transport }) => transport?.remoteAddress ?? '',
+  laddr: ({ transport }) => transport?.localAddress ?? '',
+  fd: ({ transport }) => transport?.fileDescriptor ?? -1,
   name: ({ identity }, _, redacted) => (redacted ? REDACTED : untilZero(identity.name)),
   age: ({ stats }, { nowMs }) => secondsBetween(stats.connectedAtMs, nowMs),
   idle: ({ stats }, { nowMs }) => secondsBetween(stats.lastInteractionAtMs, nowMs),
@@ -126,8 +128,8 @@ const FIELDS: Readonly<Record<string, Field>> = {
   'tot-cmds': ({ stats }) => stats.commandsProcessed,
 };
 
-const LABELED_FIELDS = Object.entries(FIELDS).map(([name, read]) => ({
-  label: withView(Buffer.from(` ${name}=`)),
+const LABELED_FIELDS = Object.entries(FIELDS).map(([name, read], i) => ({
+  label: new Label(i === 0 ? `${name}=` : ` ${name}=`),
   read,
 }));
 

@@ -181,8 +181,5 @@ export class Prefetcher {
 
 /** Notes the hash of argument `i`. */
 function remember(known: KnownHash, request: Request, i: number, hash: number): void {
-  known.bytes = request.bytes;
-  known.start = request.starts[i] as number;
-  known.end = request.ends[i] as number;
-  known.hash = hash;
+  known.set(request.bytes, request.starts[i] as number, request.ends[i] as number, hash);
 }

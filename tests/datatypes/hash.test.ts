@@ -268,3 +268,50 @@ t.test('a field that expires aborts a transaction that watches its hash', async 
   await call('MULTI');
   t.equal(await call('EXEC'), null);
 });
+
+t.test('HSET of several fields stores the same bytes as one HSET for each', async (t) => {
+  const random = seeded(t);
+  const { call } = await startServer(t, { config: { 'hash-max-listpack-entries': '7' } });
+  const values = ['', '1', '300', '70000', 'a', 'bc', 'x'.repeat(40), 'y'.repeat(64)];
+  const stored = async (key) => [await call('OBJECT', 'ENCODING', key), await call('HGETALL', key)];
+  const wrong = [];
+  for (let step = 0; step < 1500 && wrong.length === 0; step++) {
+    if (step % 15 === 0) await call('DEL', 'together', 'apart');
+    const pairs = Array.from({ length: 1 + random.int(7) }, () => [
+      `f${random.int(step % 15 < 12 ? 7 : 9)}`,
+      oneOf(random, values),
+    ]);
+    const before = await call('HGETALL', 'together');
+    await call('DEL', 'copy');
+    if (random.int(2) === 0) await call('COPY', 'together', 'copy');
+    const head = oneOf(random, [['HSET'], ['HSETEX', 'KEEPTTL', 'FIELDS', pairs.length]]);
+    await call(head[0], 'together', ...head.slice(1), ...pairs.flat());
+    for (const pair of pairs) await call('HSET', 'apart', ...pair);
+    const [together, apart] = [await stored('together'), await stored('apart')];
+    if (JSON.stringify(together) !== JSON.stringify(apart)) wrong.push({ pairs, together, apart });
+    if (`${await call('DUMP', 'together')}` !== `${await call('DUMP', 'apart')}`) wrong.push(pairs);
+    const copy = await call('HGETALL', 'copy');
+    if (copy.length > 0 && `${copy}` !== `${before}`) wrong.push({ before, copy });
+  }
+  t.strictSame(wrong, []);
+});
+
+t.test('fields keep their values when most of a small hash gets a TTL', async (t) => {
+  const { call, server } = await startServer(t);
+  const fields = Array.from({ length: 65 }, (_, i) => [`${i}`.padEnd(2 + (i % 7), '.'), i]);
+  const pairs = fields.map(([name, i]) => [name, '0123456789'.repeat(7).slice(0, i)]);
+  const names = pairs.map(([name]) => name);
+  await call('HSET', 'h', ...pairs.flat());
+  await call('HPEXPIREAT', 'h', 2_145_916_800_123, 'FIELDS', 60, ...names.slice(5));
+  t.strictSame(
+    await call('HMGET', 'h', ...names),
+    pairs.map(([, value]) => value),
+  );
+  t.strictSame(
+    await call('HPEXPIRETIME', 'h', 'FIELDS', 65, ...names),
+    names.map((_, i) => (i < 5 ? -1 : 2_145_916_800_123)),
+  );
+  await call('HPEXPIRE', 'h', 10, 'FIELDS', 2, names[0], names[64]);
+  await server.clock.advance(11);
+  t.equal((await call('HKEYS', 'h')).length, 63);
+});

@@ -1,6 +1,7 @@
 import t from 'tap';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
+import { startCluster } from '../helpers/library.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, type StartedServer, startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
@@ -409,3 +410,37 @@ slowTest('Keys, fields and members with equal hashes are found, scanned and dele
   t.equal(await call('ZREM', 'zset', ...names), 2000);
   t.strictSame(await call('KEYS', '*'), ['copy']);
 });
+
+for (const isCluster of [false, true]) {
+  t.test(
+    `commands find many keys of a large database: ${isCluster ? 'cluster' : 'standalone'}`,
+    async (t) => {
+      const random = seeded(t);
+      const options = { config: { 'enable-debug-command': 'yes' } };
+      const server = isCluster
+      ? (await startCluster(t, { ...options, shards: 1 })).nodes[0]
+      : (await startServer(t, options)).server;
+    const call = (...args) => server.call(...args);
+      await call('DEBUG', 'POPULATE', 101_000, '{a}filler');
+      const model = new Map();
+      const wrong = [];
+      for (let step = 0; step < 300; step++) {
+        const keys = Array.from({ length: 1 + random.int(40) }, () => `{a}${random.int(30)}`);
+        const check = async (name, wanted, args = keys) => {
+          const found = await call(name, ...args);
+          if (JSON.stringify(found) !== JSON.stringify(wanted)) wrong.push([name, args, found]);
+        };
+        const values = keys.map((key) => model.get(key) ?? null);
+        await check('MGET', values);
+        await check(step % 2 ? 'EXISTS' : 'TOUCH', values.filter((value) => value !== null).length);
+        if (step % 3 === 0) await check('DEL', keys.filter((key) => model.delete(key)).length);
+        else {
+          const pairs = keys.map((key) => [key, 'v'.repeat(random.int(60))]);
+          for (const [key, value] of pairs) model.set(key, value);
+          await check('MSET', 'OK', pairs.flat());
+        }
+      }
+      t.strictSame(wrong.slice(0, 3), []);
+    },
+  );
+}

@@ -261,3 +261,16 @@ t.test('ZSCAN of a small set returns the digits that an older server has stored'
   await call('RESTORE', 'k', 0, dumpPayload(17, Buffer.from(`\x1f${listpack}`, 'latin1')));
   t.strictSame(await call('ZSCAN', 'k', 0), ['0', ['a', '0.10000000000000001']]);
 });
+
+t.test('scores with few decimals are printed with their shortest digits', async (t) => {
+  const { call } = await startServer(t, { config: { 'zset-max-listpack-entries': '0' } });
+  const scores = [
+    ...['-4294967295.5', '-0.25', '0.000001', '0.1', '0.30000000000000004', '1.0000001'],
+    ...['19.99', '1234.5678', '12345.6789', '1700000000.123456', '4294967296.5'],
+  ];
+  await call('ZADD', 'z', ...scores.flatMap((score) => [score, score]));
+  t.strictSame(
+    await call('ZRANGE', 'z', 0, -1, 'WITHSCORES'),
+    scores.flatMap((score) => [score, score]),
+  );
+});

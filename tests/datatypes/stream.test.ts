@@ -184,3 +184,30 @@ t.test('XCLAIM rejects an option whose value is missing', async (t) => {
     );
   }
 });
+
+t.test('entries are found in any order, also beside deleted ones', async (t) => {
+  const random = seeded(t);
+  const { call } = await startServer(t, { config: { 'stream-node-max-entries': '7' } });
+  const all = Array.from({ length: 40 }, (_, i) => `${1 + (i >> 2)}-${2 * (i & 3)}`);
+  let live = all.filter(() => random.int(5) > 0);
+  for (const id of live)
+    await call('XADD', 's', id, ...(id.endsWith('4') ? ['g', 1] : []), 'f', id);
+  await call('XGROUP', 'CREATE', 's', 'g', '0');
+  const some = (count) => Array.from({ length: count }, () => oneOf(random, all));
+  const wrong = [];
+  for (let step = 0; step < 200; step++) {
+    if (step % 25 === 0) {
+      const deleted = some(3);
+      await call('XDEL', 's', ...deleted);
+      live = live.filter((id) => !deleted.includes(id));
+    }
+    const ids = some(12);
+    const claimed = await call('XCLAIM', 's', 'g', 'c', 0, ...ids, 'FORCE');
+    const wanted = ids.filter((id) => live.includes(id));
+    if (`${claimed.map(([, fields]) => fields.at(-1))}` !== `${wanted}`) wrong.push(ids);
+    const range = await call('XRANGE', 's', ids[0], '+', 'COUNT', 2);
+    const next = live.filter((id) => all.indexOf(id) >= all.indexOf(ids[0])).slice(0, 2);
+    if (`${range.map(([id]) => id)}` !== `${next}`) wrong.push(ids[0]);
+  }
+  t.strictSame(wrong.slice(0, 3), []);
+});

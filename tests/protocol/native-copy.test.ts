@@ -7,7 +7,7 @@ import { RequestCopies } from '../../protocol/request-copies.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 
 const SIZE = 50_000;
-const LENGTHS = [0, 1, 64, 65, 255, 256, 511, 512, 513, 16_384, 16_385, 40_000];
+const LENGTHS = [0, 1, 3, 7, 64, 65, 255, 256, 511, 512, 513, 16_384, 16_385, 40_000];
 
 const KINDS = {
   ordinary: () => Buffer.alloc(SIZE),

@@ -84,9 +84,14 @@ export class FieldExpiries {
   /** Adds a field. When there is no memory for it, it throws, and nothing has changed. */
   add(ref: Ref): void {
     const { size } = this;
-    if (size === this.room) this.resize(Math.max(MIN_BLOCK_BYTES, this.bytes * 2));
+    this.makeRoom();
     this.state[this.at + SIZE] = size + 1;
     this.siftUp(size, ref);
+  }
+
+  /** Makes sure that the next `add` cannot fail. */
+  makeRoom(): void {
+    if (this.size === this.room) this.resize(Math.max(MIN_BLOCK_BYTES, this.bytes * 2));
   }
 
   /** Removes the field at index `place`. */

@@ -13,7 +13,7 @@
  * Expired fields stay until callers remove them; only `duplicate` leaves them out.
  */
 import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
-import { copyLong } from '../../../protocol/bytes/native-copy.js';
+import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
 import type { Ref } from '../arena.js';
 import { Collection, type CollectionMemory, filled } from '../collection.js';
 import { Dict, type KeyLayout } from '../dict.js';
@@ -153,7 +153,7 @@ export class FieldTable extends Collection {
     return (BigInt(words[at + 1]!) << 32n) | BigInt(words[at]! >>> 0);
   }
 
-  /** Adds the field `bytes[start, end)`, which must be new. */
+  /** Adds the field `bytes[start, end)`, which must be new. @param expiresSoon - Leaves room for an expire time. */
   add(
     hash: number,
     bytes: Uint8Array,
@@ -163,9 +163,11 @@ export class FieldTable extends Collection {
     valueStart: number,
     valueEnd: number,
     expireTime: FieldExpireTime,
+    expiresSoon = false,
   ): Ref {
     this.listId = 0;
-    const ref = this.newField(bytes, start, end, value, valueStart, valueEnd, expireTime);
+    const spare = expiresSoon ? (-(end - start) & 3) + EXPIRY_WORDS * 4 : 0;
+    const ref = this.newField(bytes, start, end, value, valueStart, valueEnd, expireTime, spare);
     try {
       this.fields.insert(hash, ref);
       if (expireTime !== NEVER) this.expiries.add(ref);
@@ -213,7 +215,7 @@ export class FieldTable extends Collection {
       this.expiries.replace(this.placeOf(ref), ref);
       return;
     }
-    if (!hasExpiry && expireTime === NEVER) return;
+    if (!hasExpiry && (expireTime === NEVER || this.insertExpireTime(ref, expireTime))) return;
     const { arena } = this;
     const words = arena.words[ref >>> 16]!;
     const name = arena.bytes[ref >>> 16]!;
@@ -234,6 +236,23 @@ export class FieldTable extends Collection {
     const start = ((ref & 0xffff) << 4) + this.valueOffset(ref);
     const end = start + (this.kind(ref) & LENGTH);
     this.exchange(hash, ref, this.newField(name, from, to, name, start, end, expireTime));
+  }
+
+  /** Gives a field its first expire time in place. False, with nothing done, if its block cannot take it. */
+  private insertExpireTime(ref: Ref, expireTime: FieldExpireTime): boolean {
+    const { arena } = this;
+    const kind = this.kind(ref);
+    const base = (ref & 0xffff) << 4;
+    const from = base + this.valueOffset(ref);
+    const to = (this.extraWord(ref) + EXPIRY_WORDS) * 4;
+    if ((kind & EXTERNAL) !== 0 || to + kind > base + arena.capacity(ref)) return false;
+    if (arena.references(ref) !== 1) return false;
+    this.expiries.makeRoom();
+    moveBytes(arena.bytes[ref >>> 16]!, to, from, from + kind);
+    arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2] = kind | EXPIRES;
+    this.writeExpireTime(ref, expireTime);
+    this.expiries.add(ref);
+    return true;
   }
 
   remove(hash: number, ref: Ref): void {
@@ -369,7 +388,7 @@ export class FieldTable extends Collection {
       words[at + 1] = Number(expireTime >> 32n);
       return;
     }
-    words[at] = (expireTime % TWO_32) | 0;
+    words[at] = expireTime | 0;
     words[at + 1] = Math.floor(expireTime / TWO_32);
   }
 
@@ -381,11 +400,12 @@ export class FieldTable extends Collection {
     valueStart: number,
     valueEnd: number,
     expireTime: FieldExpireTime,
+    spareBytes = 0,
   ): Ref {
     const { arena } = this;
     const length = valueEnd - valueStart;
     const isExternal = length > MAX_EMBEDDED;
-    const ref = this.allocate(bytes, start, end, length, expireTime, isExternal);
+    const ref = this.allocate(bytes, start, end, length, expireTime, isExternal, spareBytes);
     if (!isExternal) {
       this.write(ref, ((ref & 0xffff) << 4) + this.valueOffset(ref), value, valueStart, length);
       return ref;
@@ -407,6 +427,7 @@ export class FieldTable extends Collection {
     length: number,
     expireTime: FieldExpireTime,
     isExternal: boolean,
+    spareBytes = 0,
   ): Ref {
     const fieldLength = end - start;
     const hasExpiry = expireTime !== NEVER;
@@ -414,7 +435,7 @@ export class FieldTable extends Collection {
     if (hasExpiry || isExternal) {
       size = ((size + 3) & ~3) + (hasExpiry ? EXPIRY_WORDS * 4 : 0) + (isExternal ? 8 : 0);
     }
-    const ref = this.arena.allocate(isExternal ? size : size + length);
+    const ref = this.arena.allocate(isExternal ? size : size + length + spareBytes);
     const words = this.arena.words[ref >>> 16]!;
     const word = (ref & 0xffff) << 2;
     words[word + 1] = fieldLength;

@@ -20,6 +20,7 @@ import { equalBytes, equalWords, Needle } from '../../../protocol/bytes/compare.
 import { Int64, writeInt64Text } from '../../../protocol/bytes/int64-text.js';
 import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
 import { writeInteger } from '../../../protocol/bytes/numbers.js';
+import type { ReplyValueWriter } from '../../../protocol/reply-values.js';
 import { BLOCK_HEADER_BYTES } from '../arena.js';
 import { GUARANTEED_BYTES } from '../arena-memory.js';
 import { PackedContents } from '../packed-contents.js';
@@ -39,6 +40,7 @@ import {
   STRING6,
   sizeAt,
   stepAt,
+  textBytes,
   UNCOUNTED,
   writeBackLength,
 } from './listpack-format.js';
@@ -200,6 +202,17 @@ export class Listpack extends PackedContents {
       : writeInt64Text(this.integer, this.view.getInt32(this.base + p + 1, true), this.digits, 0);
   }
 
+  /** Replies with the element at `p` as a bulk string. The digits of an integer go straight into the reply. */
+  replyWith(p: number, reply: ReplyValueWriter): void {
+    this.read(p);
+    if (!this.isInteger) reply.bulkFrom(this.block, this.source, this.start, this.end);
+    else if (Number.isSafeInteger(this.integer)) reply.bulkInteger(this.integer);
+    else {
+      this.readText(p);
+      reply.bulk(this.source, this.start, this.end);
+    }
+  }
+
   /** A copy of the element at `p`. */
   copyOf(p: number): Uint8Array {
     this.readText(p);
@@ -321,7 +334,7 @@ export class Listpack extends PackedContents {
   }
 
   /** The size of the element at `p`, with its back length. */
-  private sizeOf(p: number): number {
+  sizeOf(p: number): number {
     return stepAt(this.bytes, this.base + p);
   }
 
@@ -332,6 +345,16 @@ export class Listpack extends PackedContents {
       this.form = formOfInteger(this.value.rounded);
     else if (length < 64) this.form = ListpackForm.string6;
     else this.form = length < 4096 ? ListpackForm.string12 : ListpackForm.string32;
+  }
+
+  private chooseInteger(value: number): void {
+    this.form = formOfInteger(value);
+    this.value.set(value);
+  }
+
+  /** The size of the chosen element, with its back length. @param length - That of the string that it was chosen for. */
+  private chosenBytes(length: number): number {
+    return this.form >= ListpackForm.string6 ? textBytes(length) : FORM_BYTES[this.form] + 1;
   }
 
   /** Makes a block with an empty listpack, and room for `room` bytes more: `trim` frees what was not used. */
@@ -388,8 +411,7 @@ export class Listpack extends PackedContents {
 
   /** Inserts a safe integer before the element at `p`. Returns its position. */
   insertInteger(p: number, value: number): number {
-    this.form = formOfInteger(value);
-    this.value.set(value);
+    this.chooseInteger(value);
     return this.splice(p, 0, NO_BYTES, 0, 0);
   }
 
@@ -403,9 +425,48 @@ export class Listpack extends PackedContents {
     return this.splice(p, this.sizeOf(p), bytes, start, end);
   }
 
+  /** The size that a string takes as an element, with its back length. */
+  sizeFor(bytes: Uint8Array, start: number, end: number): number {
+    this.chooseForm(bytes, start, end);
+    return this.chosenBytes(end - start);
+  }
+
+  /**
+   * Begins a change that adds at most `bytes`, and consists of calls of `write`, `writeInteger` and `shift`. The listpack
+   * is invalid until `endEdit`. Returns `endPosition`.
+   */
+  beginEdit(bytes: number): number {
+    this.ensureRoom(this.byteLength + bytes);
+    return this.endPosition;
+  }
+
+  /** Writes an element over the bytes at `p`, and returns the position behind it. */
+  write(p: number, bytes: Uint8Array, start: number, end: number): number {
+    this.chooseForm(bytes, start, end);
+    return this.writeChosen(p, bytes, start, end);
+  }
+
+  writeInteger(p: number, value: number): number {
+    this.chooseInteger(value);
+    return this.writeChosen(p, NO_BYTES, 0, 0);
+  }
+
+  /** Moves the bytes between two positions. */
+  shift(from: number, to: number, by: number): void {
+    moveBytes(this.bytes, this.base + from + by, this.base + from, this.base + to);
+  }
+
+  /** @param p - The new `endPosition`. @param added - By how many elements the listpack has grown. */
+  endEdit(p: number, added: number): void {
+    const isShorter = p < this.endPosition;
+    this.bytes[this.base + p] = END;
+    this.view.setUint32(this.base, p + 1, true);
+    this.addCount(added);
+    if (isShorter) this.shrink();
+  }
+
   replaceInteger(p: number, value: number): number {
-    this.form = formOfInteger(value);
-    this.value.set(value);
+    this.chooseInteger(value);
     return this.splice(p, this.sizeOf(p), NO_BYTES, 0, 0);
   }
 
@@ -430,14 +491,19 @@ export class Listpack extends PackedContents {
     start: number,
     end: number,
   ): number {
-    const size = FORM_BYTES[this.form] + end - start;
-    const isText = this.form >= ListpackForm.string6;
-    const whole = isText ? size : FORM_BYTES[this.form];
-    this.makeRoom(p, removed, whole + backLengthBytes(whole));
+    this.makeRoom(p, removed, this.chosenBytes(end - start));
     if (removed === 0) this.addCount(1);
-    this.writeAt(this.base + p, bytes, start, isText ? end - start : 0);
-    writeBackLength(this.bytes, this.base + p + whole, whole);
+    this.writeChosen(p, bytes, start, end);
     return p;
+  }
+
+  /** Writes the chosen element over the bytes at `p`. Returns the position behind it. */
+  private writeChosen(p: number, bytes: Uint8Array, start: number, end: number): number {
+    const length = this.form >= ListpackForm.string6 ? end - start : 0;
+    const size = FORM_BYTES[this.form] + length;
+    this.writeAt(this.base + p, bytes, start, length);
+    writeBackLength(this.bytes, this.base + p + size, size);
+    return p + size + backLengthBytes(size);
   }
 
   private writeAt(at: number, bytes: Uint8Array, start: number, length: number): void {
@@ -509,5 +575,5 @@ export class Listpack extends PackedContents {
   }
 }
 
-/** Below this length a loop copies faster than a native call. */
-const SHORT_BYTES = 32;
+/** Below this length a loop over bytes is the fastest copy. */
+const SHORT_BYTES = 8;

@@ -82,6 +82,12 @@ export class StreamId {
     );
   }
 
+  /** A rough measure of how many IDs lie between this one and a later one. */
+  distanceTo(later: StreamId): number {
+    const ms = (later.msHigh - this.msHigh) * TWO_32 + later.msLow - this.msLow;
+    return ms > 0 ? ms + later.seqLow : later.seqLow - this.seqLow;
+  }
+
   equals(other: StreamId): boolean {
     return this.compare(other) === 0;
   }

@@ -13,9 +13,11 @@
  * may move the contents to a new block, so the caller must then store `listpack.block` again.
  */
 import { parseBigInt64 } from '../../../protocol/bytes/numbers.js';
+import type { ReplyValueWriter } from '../../../protocol/reply-values.js';
 import type { Arena, Ref } from '../arena.js';
 import { GUARANTEED_BYTES } from '../arena-memory.js';
 import { Listpack } from './listpack.js';
+import { textBytes } from './listpack-format.js';
 import { StreamId } from './stream-id.js';
 
 const TWO_32 = 2 ** 32;
@@ -47,6 +49,8 @@ function maxBytesOf({ starts, ends, from, to }: EntryData): number {
 // Upper bounds for what a listpack adds to an element, and an entry to its fields and values.
 const ELEMENT_BYTES = 10;
 const ENTRY_BYTES = 100;
+/** The most that an entry needs beside its fields and values: flags, ID, two counts, and growth of the node's count. */
+const FRAME_BYTES = 2 + 2 * 10 + 2 * 6 + 1;
 
 export class StreamNode {
   readonly listpack: Listpack;
@@ -122,17 +126,19 @@ export class StreamNode {
   /** Adds an entry at the end. The node must then be opened again before its entries are read. */
   append(id: StreamId, data: EntryData): void {
     const { listpack } = this;
-    listpack.reserve(maxBytesOf(data));
+    const { bytes, starts, ends, from, to } = data;
     const same = this.hasMasterFields(data);
-    listpack.appendInteger(same ? EntryFlag.sameFields : 0);
-    this.appendDifference(id.msHigh, id.msLow, this.base.msHigh, this.base.msLow);
-    this.appendDifference(id.seqHigh, id.seqLow, this.base.seqHigh, this.base.seqLow);
-    const elements = data.to - data.from;
-    if (!same) listpack.appendInteger(elements >> 1);
-    for (let i = same ? data.from + 1 : data.from; i < data.to; i += same ? 2 : 1) {
-      listpack.append(data.bytes, data.starts[i]!, data.ends[i]!);
-    }
-    listpack.appendInteger(FIXED_ELEMENTS + (same ? elements >> 1 : elements + 1));
+    const first = same ? from + 1 : from;
+    const step = same ? 2 : 1;
+    let maxBytes = FRAME_BYTES;
+    for (let i = first; i < to; i += step) maxBytes += textBytes(ends[i]! - starts[i]!);
+    let p = listpack.writeInteger(listpack.beginEdit(maxBytes), same ? EntryFlag.sameFields : 0);
+    p = this.writeDifference(p, id.msHigh, id.msLow, this.base.msHigh, this.base.msLow);
+    p = this.writeDifference(p, id.seqHigh, id.seqLow, this.base.seqHigh, this.base.seqLow);
+    if (!same) p = listpack.writeInteger(p, (to - from) >> 1);
+    for (let i = first; i < to; i += step) p = listpack.write(p, bytes, starts[i]!, ends[i]!);
+    const elements = FIXED_ELEMENTS + (same ? (to - from) >> 1 : to - from + 1);
+    listpack.endEdit(listpack.writeInteger(p, elements), elements + 1);
     listpack.replaceInteger(listpack.first(), ++this.count);
   }
 
@@ -147,8 +153,14 @@ export class StreamNode {
     return true;
   }
 
-  /** Appends the difference of two unsigned 64-bit numbers, as a signed one. */
-  private appendDifference(high: number, low: number, baseHigh: number, baseLow: number): void {
+  /** Writes the difference of two unsigned 64-bit numbers, as a signed one. Returns the position behind it. */
+  private writeDifference(
+    p: number,
+    high: number,
+    low: number,
+    baseHigh: number,
+    baseLow: number,
+  ): number {
     let lower = low - baseLow;
     let upper = high - baseHigh;
     if (lower < 0) {
@@ -156,13 +168,10 @@ export class StreamNode {
       upper--;
     }
     const difference = (upper | 0) * TWO_32 + lower;
-    if (Number.isSafeInteger(difference)) {
-      this.listpack.appendInteger(difference);
-      return;
-    }
+    if (Number.isSafeInteger(difference)) return this.listpack.writeInteger(p, difference);
     const exact = (BigInt(upper | 0) << 32n) + BigInt(lower);
     const text = Buffer.from(exact.toString(), 'latin1');
-    this.listpack.append(text, 0, text.length);
+    return this.listpack.write(p, text, 0, text.length);
   }
 
   /** Flags the current entry as deleted. The caller must also call `addCounts`. */
@@ -202,10 +211,23 @@ export class StreamNode {
   /** Moves to the next entry. False when there is none. */
   next(): boolean {
     const { listpack } = this;
-    let p = this.contents;
     const elements = this.hasOwnFields ? this.fieldCount * 2 : this.fieldCount;
-    for (let i = 0; i < elements; i++) p = listpack.next(p);
-    return this.enter(listpack.next(p));
+    return this.enter(listpack.next(listpack.skip(this.contents, elements)));
+  }
+
+  /**
+   * Moves to the first entry, deleted or not, whose ID is not below `id`. False when there is none. The walk begins at
+   * the current entry if that is on the way, and otherwise at the end that seems nearer.
+   */
+  seek(id: StreamId): boolean {
+    if (id.compare(this.base) <= 0) return this.first();
+    if (this.at === 0 || this.id.compare(id) > 0) {
+      if (!this.last() || this.id.compare(id) < 0) return false;
+      if (this.base.distanceTo(id) < id.distanceTo(this.id)) this.first();
+      else while (this.id.compare(id) > 0 && this.previous());
+    }
+    while (this.id.compare(id) < 0) if (!this.next()) return false;
+    return true;
   }
 
   /** Moves to the previous entry. False when there is none. */
@@ -301,6 +323,12 @@ export class StreamNode {
       this.value = isFirst ? this.contents : listpack.next(this.value);
     }
     return true;
+  }
+
+  /** Replies with the current field and its value. */
+  replyWithField(reply: ReplyValueWriter): void {
+    this.listpack.replyWith(this.field, reply);
+    this.listpack.replyWith(this.value, reply);
   }
 
   /** Reads the current field: sets `listpack.source[listpack.start, listpack.end)`. */
