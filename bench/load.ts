@@ -45,7 +45,7 @@ export async function runLoad(port: number, load: Load): Promise<number> {
     child.once('error', reject);
     child.once('close', resolve);
   });
-  const found = /^".*?","([\d.]+)"/m.exec(output.slice(output.indexOf('\n') + 1));
+  const found = /^".*?","([\d.]+)"/ms.exec(output.slice(output.indexOf('\n') + 1));
   if (code === 0 && found) return Number(found[1]);
   const [name] = load.command;
   throw new Error(`Cannot measure ${name}: valkey-benchmark ended with ${code}: ${output}`);

@@ -12,6 +12,7 @@ import { encrypted } from './encrypted.js';
 import { gossip } from './gossip.js';
 import { growthCommands } from './growth-commands.js';
 import { growthCost } from './growth-cost.js';
+import { interfaces } from './interfaces/interfaces.js';
 import { largeValues } from './large-values.js';
 import { latency } from './latency.js';
 import { limitedUser } from './limited-user.js';
@@ -57,6 +58,7 @@ const BENCHMARKS = {
   gossip,
   'start-up': startUp,
   suite,
+  interfaces,
   'long-pipelines': longPipelines,
   'limited-user': limitedUser,
   modules,
