@@ -3,7 +3,7 @@ import { PrefetchBatch } from '../store/dict-prefetch.js';
 import { keySlot } from '../store/slots/slots.js';
 import type { Call } from './call.js';
 
-const BATCH_KEYS = 16;
+const BATCH_KEYS = 32;
 /** For fewer keys, a batch costs more than it saves. */
 const MIN_BATCH_KEYS = 5;
 /** Much of a smaller database is in the processor's cache. */
@@ -22,8 +22,9 @@ export function forEachKey(
   visit: (call: Call, i: number) => unknown,
 ): number {
   const { argc, keyspace } = call;
+  const { keys } = call.db;
   let count = 0;
-  if (argc <= MIN_BATCH_KEYS * step || call.db.keys.size < MIN_DATABASE_KEYS) {
+  if (argc <= MIN_BATCH_KEYS * step || keys.size < MIN_DATABASE_KEYS) {
     for (let i = 1; i < argc; i += step) if (visit(call, i) === true) count++;
     return count;
   }
@@ -31,7 +32,9 @@ export function forEachKey(
   try {
     for (let i = 1, n = 0; i < argc; i += step, n = (n + 1) % BATCH_KEYS) {
       if (n === 0) prefetch(call, ahead, i, step);
-      keyspace.knownKey.set(call.buffer, call.start(i), call.end(i), ahead.hashes[n] as number);
+      const hash = ahead.hashes[n] as number;
+      keyspace.knownKey.set(call.buffer, call.start(i), call.end(i), hash);
+      if (keys.removals === ahead.removals) keys.setFindHint(hash, ahead.refs[n] as number);
       keyspace.knownSlot = ahead.keySlots[n] as number;
       if (visit(call, i) === true) count++;
     }
