@@ -39,7 +39,7 @@ export class SetValue {
   private expected = 0;
   private readonly keyspace: Keyspace;
   private readonly intset: Intset;
-  private readonly listpack: Listpack;
+  readonly listpack: Listpack;
   private table: MemberTable | null = null;
 
   constructor(keyspace: Keyspace) {

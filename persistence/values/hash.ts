@@ -9,8 +9,6 @@ import { type FieldExpireTime, FieldTable } from '../../datatypes/store/encoding
 import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { checkListpack } from '../../datatypes/store/encodings/listpack-format.js';
 import { Encoding, NEVER, Type, ValueView } from '../../datatypes/store/entry.js';
-import { TextSet } from '../../protocol/bytes/text-map.js';
-import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import { Request } from '../../protocol/request.js';
 import { Corruption } from '../rdb/corruption.js';
 import type { RdbReader } from '../rdb/reader.js';
@@ -18,6 +16,7 @@ import { filling, type Reading, readEach } from '../rdb/reading.js';
 import type { RdbWriter } from '../rdb/writer.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
+import { hasDuplicates } from './duplicates.js';
 import type {
   KeyMetadata,
   ValueFormat,
@@ -235,14 +234,7 @@ function entryOfPairs(
 ): Ref {
   const { block, count } = listpack;
   // Duplicate fields would be in a hash table twice, so they are searched for first.
-  const isSurelyDistinct =
-    count / 2 <= FEW_FIELDS && !keyspace.singleton(FieldMarks).mayHaveDuplicates(listpack);
-  const setBytes = count * HeapBytes.setEntry + keyspace.arena.capacity(block);
-  if (!isSurelyDistinct && !keyspace.heap.mayReserve(setBytes)) {
-    keyspace.arena.release(block);
-    throw HEAP_FULL;
-  }
-  if (count % 2 !== 0 || (!isSurelyDistinct && hasDuplicateFields(listpack))) {
+  if (count % 2 !== 0 || hasDuplicates(keyspace, listpack, 2)) {
     keyspace.arena.release(block);
     return NONE;
   }
@@ -252,44 +244,6 @@ function entryOfPairs(
   const builder = new HashBuilder(keyspace, reader, metadata, block);
   builder.hash.leaveListpack();
   return builder.finish(true);
-}
-
-/** Up to this many fields, comparing marks with each other is faster than a Set. */
-const FEW_FIELDS = 12;
-
-/**
- * Detects possible duplicates by a mark of each field, made of its length and three of its bytes. Equal fields have
- * equal marks, different ones rarely do.
- */
-class FieldMarks {
-  private readonly marks = new Int32Array(FEW_FIELDS);
-
-  /** Whether two of up to `FEW_FIELDS` fields may be equal. */
-  mayHaveDuplicates(listpack: Listpack): boolean {
-    const { marks } = this;
-    let count = 0;
-    for (let p = listpack.first(); p !== 0; p = listpack.next(listpack.next(p))) {
-      listpack.readText(p);
-      const { source, start, end } = listpack;
-      const first = source[start] as number;
-      const middle = source[(start + end) >>> 1] as number;
-      const last = source[end - 1] as number;
-      const mark = end === start ? 0 : ((end - start) << 24) ^ (first << 16) ^ (middle << 8) ^ last;
-      for (let i = 0; i < count; i++) if (marks[i] === mark) return true;
-      marks[count++] = mark;
-    }
-    return false;
-  }
-}
-
-function hasDuplicateFields(listpack: Listpack): boolean {
-  const fields = new TextSet();
-  for (let p = listpack.first(); p !== 0; p = listpack.next(listpack.next(p))) {
-    const field = Buffer.from(listpack.copyOf(p)).toString('latin1');
-    if (fields.has(field)) return true;
-    fields.add(field);
-  }
-  return false;
 }
 
 function readZipmapHash(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Ref {

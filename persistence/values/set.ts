@@ -12,6 +12,7 @@ import type { RdbReader } from '../rdb/reader.js';
 import { filling, type Reading, readEach } from '../rdb/reading.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
+import { hasDuplicates } from './duplicates.js';
 import type { KeyMetadata, ValueFormat, ValueRewriter, ValueWriter } from './format.js';
 import {
   FROZEN_FROM_ELEMENTS,
@@ -80,23 +81,12 @@ function readPackedSetValue(keyspace: Keyspace, reader: RdbReader, metadata: Key
   if (count === 0) return reader.empty();
   if (count < 0) return NONE;
   const set = new SetValue(keyspace).load(Encoding.listpack, packed);
-  if (!isDistinct(keyspace, set, count)) {
+  if (hasDuplicates(keyspace, set.listpack, 1)) {
     set.drop();
     return NONE;
   }
   set.prepareFor(count);
   return entryOf(keyspace, set, metadata);
-}
-
-/** Whether the `count` members of a listpack are distinct. */
-function isDistinct(keyspace: Keyspace, set: SetValue, count: number): boolean {
-  const table = new SetValue(keyspace).begin(Encoding.hashtable);
-  set.forEach((bytes, start, end) => {
-    table.add(bytes, start, end);
-  });
-  const distinct = table.size === count;
-  table.drop();
-  return distinct;
 }
 
 function* readSetValue(keyspace: Keyspace, reader: RdbReader, metadata: KeyMetadata): Reading<Ref> {

@@ -30,6 +30,7 @@ import { filling, type Reading, readEach } from '../rdb/reading.js';
 import { RdbWriter } from '../rdb/writer.js';
 import { type AofRequests, Batch } from './aof-requests.js';
 import type { Digest } from './digest.js';
+import { hasDuplicates } from './duplicates.js';
 import type {
   KeyMetadata,
   ValueFormat,
@@ -143,15 +144,13 @@ function entryOfPairs(keyspace: Keyspace, block: Ref, metadata: KeyMetadata): Re
   const { arena, settings } = keyspace;
   const packed = new PackedSortedSet(arena).open(block);
   const { size } = packed;
-  const large = packed.isWellFormed() ? copyToLarge(keyspace, packed) : null;
-  const staysPacked = large?.size === size && size <= settings.zsetMaxListpackEntries;
-  const isValid = large !== null && size > 0 && large.size === size;
-  if (!isValid || staysPacked) large?.free();
-  if (isValid && staysPacked) {
+  const isValid = size > 0 && packed.isWellFormed() && !hasDuplicates(keyspace, packed.listpack, 2);
+  if (isValid && size <= settings.zsetMaxListpackEntries) {
     return entryOf(keyspace, { encoding: Encoding.listpack, value: block }, metadata);
   }
+  const large = isValid ? copyToLarge(keyspace, packed) : null;
   arena.release(block);
-  if (!isValid) return NONE;
+  if (large === null) return NONE;
   return entryOf(keyspace, { encoding: Encoding.skiplist, value: large.head }, metadata);
 }
 

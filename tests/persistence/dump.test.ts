@@ -1,6 +1,7 @@
 import t from 'tap';
 import { NO_OBSERVER } from '../../datatypes/keyspace/observer.js';
 import { Random } from '../../datatypes/random.js';
+import { Listpack } from '../../datatypes/store/encodings/listpack.js';
 import { LzfCompressor, lzfDecompress } from '../../datatypes/store/encodings/lzf.js';
 import { Crc64 } from '../../persistence/rdb/crc64.js';
 import { checkDumpPayload } from '../../persistence/rdb/dump-payload.js';
@@ -11,6 +12,7 @@ import {
   writeRdbLength,
   writeRdbString,
 } from '../../persistence/rdb/strings.js';
+import { RdbWriter } from '../../persistence/rdb/writer.js';
 import { viewOf } from '../../protocol/bytes/byte-views.js';
 import { latin1 } from '../../protocol/bytes/bytes.js';
 import { closing } from '../helpers/closing.js';
@@ -362,4 +364,29 @@ t.test('RESTORE makes no room for more elements than a payload can hold', async 
   }
   const { arena } = server.engine.context;
   t.ok(arena.reservedBytes + arena.pool.idleBytes < 2 ** 20);
+});
+
+t.test('RESTORE rejects a listpack in which a field or member occurs twice', async (t) => {
+  const limits = ['hash', 'set', 'zset'].map((type) => [`${type}-max-listpack-entries`, '2000']);
+  const { call, server } = await startServer(t, { config: Object.fromEntries(limits) });
+  const types = { hash: 16, zset: 17, set: 20 };
+  for (const [type, byte] of Object.entries(types)) {
+    for (const size of [1, 2, 13, 512, 513, 1500]) {
+      const names = Array.from({ length: size }, (_, i) => (i % 2 ? `${i}` : `name:${i}`));
+      const payloadOf = (all) => {
+        const listpack = new Listpack(server.engine.context.arena).create();
+        for (const name of all) {
+          listpack.append(latin1(name), 0, name.length);
+          if (type !== 'set') listpack.appendInteger(1);
+        }
+        const out = new RdbWriter(null);
+        out.string(Uint8Array.from(listpack.contents));
+        listpack.free();
+        return dumpPayload(byte, out.finish());
+      };
+      t.equal(await call('RESTORE', 'k', 0, payloadOf(names), 'REPLACE'), 'OK');
+      for (const twice of [names[0], names.at(-1)])
+        await t.rejects(call('RESTORE', 'bad', 0, payloadOf([...names, twice])), /Bad data format/);
+    }
+  }
 });
