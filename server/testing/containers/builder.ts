@@ -172,7 +172,7 @@ export class ContainerBuilder {
   /** @throws {Error} For `false`, because the server ends with this process. */
   withAutoCleanup(cleansUp: boolean): this {
     if (cleansUp) return this;
-    throw unsupported('withAutoCleanup(false)', 'Run `npx valkey-ts` for a server that stays');
+    throw unsupported('withAutoCleanup(false)', 'Run `npx valkey-ts up` for a server that stays');
   }
 
   // These concern only how Docker starts a container, and do nothing.
