@@ -4,7 +4,7 @@ import { Random } from '../../datatypes/random.js';
 import type { ArgumentSpec } from '../../protocol/spec.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { peek } from '../helpers/contents.js';
-import { LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { startServer } from '../helpers/server.js';
 import { REGRESSIONS } from './regressions.js';
 import { Requests, writeSpecs } from './requests.js';
@@ -67,7 +67,7 @@ for (const [seed, name] of [
 }
 
 for (const { when, seed: firstSeed, putBack } of REGRESSIONS) {
-  t.test(`it finds the fault again when ${when}`, LONG_RUN_ONLY, async (t) => {
+  t.test(`it finds the fault again when ${when}`, FULL_RUN_ONLY, async (t) => {
     t.setTimeout(0);
     t.teardown(putBack());
     let seed = firstSeed - 1;
