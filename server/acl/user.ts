@@ -168,6 +168,6 @@ function hashIn(rule: string): string {
   return text;
 }
 
-function hashOf(password: string): string {
+export function hashOf(password: string): string {
   return digestText('sha256', Buffer.from(password, 'latin1'), 'hex');
 }

@@ -57,10 +57,10 @@ export class Accounts {
     if (known === undefined) this.users.add(user);
     else this.replace(known, user);
     this.parts.authentication.defaultUserChanged();
-    if (known !== undefined && !user.isOn) this.closeWithdrawn();
+    if (known !== undefined) this.closeWithdrawn();
   }
 
-  /** Ends the streams and waits of the REST API whose token is not valid any more. The running request gets its answer. */
+  /** Closes the clients of the console and the REST API whose login is no longer valid. The running request gets its answer. */
   closeWithdrawn(): undefined {
     const { clients } = this.parts;
     for (const client of clients.values()) {

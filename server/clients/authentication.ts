@@ -16,6 +16,7 @@ export interface AuthenticationParts {
   readonly clients: Clients;
   readonly acl: { readonly users: Users };
   readonly denials: Pick<Denials, 'note'>;
+  readonly accounts: { closeWithdrawn(): undefined };
 }
 
 export class Authentication {
@@ -30,7 +31,10 @@ export class Authentication {
     this.config = config;
     this.parts = parts;
     parts.clients.whenConnected((client) => this.welcome(client));
-    config.onChange('requirepass', () => this.passwordChanged());
+    config.onChange('requirepass', () => {
+      this.passwordChanged();
+      return parts.accounts.closeWithdrawn();
+    });
     if (config.values.requirepass !== '') this.passwordChanged();
   }
 
@@ -136,7 +140,7 @@ export class Authentication {
   }
 
   /** `requirepass` is the only password of the default user. */
-  private passwordChanged(): undefined {
+  private passwordChanged(): void {
     const { requirepass } = this.config.values;
     this.parts.acl.users.default.change(
       requirepass === '' ? ['nopass'] : ['resetpass', `>${requirepass}`],

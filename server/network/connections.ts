@@ -150,7 +150,8 @@ export class Connections {
       if (refused !== null) return this.refuseThrough(connection, refused);
       const client = clients.connect(connection);
       connection.client = client;
-      if (connection.isSecure) this.logInByPeerCertificate(client, socket as TLSSocket);
+      connection.isCertified =
+        connection.isSecure && this.logInByPeerCertificate(client, socket as TLSSocket);
       channel.on('message', (bytes: Buffer) => {
         if (client.closed) return;
         turns.receive(client, bytes, bytes.length);
@@ -317,19 +318,21 @@ export class Connections {
     return client;
   }
 
-  private logInByPeerCertificate(client: Client, socket: TLSSocket): void {
+  private logInByPeerCertificate(client: Client, socket: TLSSocket): boolean {
     const { tlsAuthClientsUser: field } = this.context.config.values;
-    if (field === 'off') return;
-    this.logInByCertificate(client, userNamesIn(socket.getPeerCertificate(), field));
+    if (field === 'off') return false;
+    return this.logInByCertificate(client, userNamesIn(socket.getPeerCertificate(), field));
   }
 
   /** `tls-auth-clients-user`: the certificate can name the user, in place of AUTH. */
-  private logInByCertificate(client: Client, names: readonly string[]): void {
+  private logInByCertificate(client: Client, names: readonly string[]): boolean {
     const { config, log } = this.context;
     const { hideUserDataFromLog } = config.values;
-    if (names.length === 0 || !this.parts.authentication.logInByCertificate(client, names)) return;
+    if (names.length === 0 || !this.parts.authentication.logInByCertificate(client, names))
+      return false;
     const user = hideUserDataFromLog ? '*redacted*' : client.login.name;
     log.verbose(`TLS: Auto-authenticated client as ${user}`);
+    return true;
   }
 
   /** Handles the events of a client's socket until it closes. */

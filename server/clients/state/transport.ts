@@ -33,11 +33,11 @@ export interface Transport extends ReplySink {
   readonly isInternal?: boolean;
   /** Only a request of the REST API has this: why it cannot carry a command. */
   refuseOverRest?(entry: CommandEntry | undefined, request: Request): Refusal | null;
-  /** Only a request of the REST API has this: whether its token has stopped being valid. */
+  /** Only the console and the REST API have this: whether the login or token has stopped being valid. */
   readonly isWithdrawn?: boolean;
   /** Only a test's connection has this: the logins that it accepts besides those of the server's users. */
   readonly logins?: readonly UrlLogin[] | 'any' | undefined;
-  /** Only a test's connection has this: the client has logged in with a password. */
+  /** Only a test's connection and the console have this: the client has logged in with a password. */
   loggedIn?(name: string, password: string): void;
   /** Whether it is encrypted. */
   readonly isSecure: boolean;

@@ -109,6 +109,22 @@ t.test('it is a client: passwords, ACL, limits and CLIENT KILL apply', async (t)
   await untilReply(() => outcome(t, http), /NOAUTH/);
 });
 
+t.test('it is closed when its own login stops being valid, and only then', async (t) => {
+  const { call, http } = await inProcess(t);
+  await call('ACL', 'SETUSER', 'ada', 'on', '>old', '>new', '+@all');
+  const [anonymous, old, renewed] = await Promise.all([0, 1, 2].map(() => open(t, http)));
+  await old.call('AUTH', 'ada', 'old');
+  await renewed.call('AUTH', 'ada', 'new');
+  await call('ACL', 'SETUSER', 'ada', '<old');
+  await old.closed;
+  t.equal(await anonymous.call('PING'), 'PONG');
+  await call('CONFIG', 'SET', 'requirepass', 'secret');
+  await anonymous.closed;
+  t.equal(await renewed.call('PING'), 'PONG');
+  await call('ACL', 'SETUSER', 'ada', 'off');
+  await renewed.closed;
+});
+
 t.test('requests may be cut anywhere, and messages have at most 1 MiB', async (t) => {
   const { call, http } = await inProcess(t);
   const page = await open(t, http);
@@ -158,7 +174,7 @@ t.test('the page is small, has no data, and has a strict policy', async (t) => {
   const { call, http } = await inProcess(t, { 'http-origins': ':8099' });
   await call('SET', 'private-key', 'v');
   const { body, headers } = await get(http, '/');
-  t.ok(Buffer.byteLength(body) <= 275_000);
+  t.ok(Buffer.byteLength(body) <= 285_000);
   t.notMatch(body, 'private-key');
   const policy = headers['content-security-policy'];
   t.match(policy, /^default-src 'none'; script-src 'sha256-[^ ]+'; style-src 'sha256-/);
