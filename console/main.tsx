@@ -1,6 +1,7 @@
 /** The entry point of the page: the console of a server, or the report of a test. */
 import { render } from 'preact';
 import { restoreTheme } from './components/frame.js';
+import { socketUrl } from './connection/channel.js';
 import { TabStore } from './connection/tab-store.js';
 import type { Setup } from './data/setup.js';
 import { Console } from './pages/console.js';
@@ -11,7 +12,7 @@ const setup: Setup = JSON.parse(document.getElementById('setup')?.textContent ??
 restoreTheme();
 if ('isAwaited' in setup && setup.isAwaited) {
   // The listener keeps the socket from being collected.
-  new WebSocket(`ws://${location.host}/tab`).addEventListener('close', () => {});
+  new WebSocket(socketUrl(location.origin, 'tab')).addEventListener('close', () => {});
 }
 render(
   'report' in setup ? (

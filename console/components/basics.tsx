@@ -1,10 +1,10 @@
 /** The small components that all pages use. */
 import type { ComponentChildren as Children } from 'preact';
-import { hasCode } from '../connection/connection.js';
 import { KINDS } from '../data/edits.js';
-import { size } from '../data/format.js';
+import { size, timeOfDay } from '../data/format.js';
+import { hasCode } from '../data/replies.js';
 import { runsOf, runsWithEdges } from '../data/text.js';
-import { linkTo } from './hooks.js';
+import { LATE, linkTo } from './hooks.js';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'plain';
 
@@ -74,16 +74,32 @@ export function Empty({ title, children }: { title: string; children?: Children 
   );
 }
 
+interface ProblemProps {
+  readonly error: Error | undefined;
+  /** When the figures after it were read, if there are any. They are then marked as stale. */
+  readonly atMs?: number | undefined;
+  /** What the error leaves out, if the rest of the view works. */
+  readonly missing?: string;
+}
+
 /** An error, if there is one. What ACL forbids is no malfunction, and is shown as a plain fact. */
-export function Problem({ error }: { error: Error | undefined }) {
+export function Problem({ atMs, error, missing }: ProblemProps) {
   if (error === undefined) return null;
   const isForbidden = hasCode(error, 'NOPERM');
+  const tone = isForbidden ? 'plain' : error === LATE ? 'warn' : 'bad';
   return (
-    <p class={`notice ${isForbidden ? 'plain' : 'bad'}`} role="alert">
+    <p class={`notice ${tone} ${atMs ? 'stale' : ''}`} role="alert">
+      {missing && `${missing} are not shown. `}
       {isForbidden && <strong>Not allowed. </strong>}
       {isForbidden ? error.message.replace('NOPERM ', '') : error.message}
+      {atMs && <strong> The figures are from {timeOfDay(atMs)}.</strong>}
     </p>
   );
+}
+
+/** Says what a view is missing, if anything. */
+export function Gap({ text }: { text: string | undefined }) {
+  return text ? <p class="notice warn">{text}</p> : null;
 }
 
 /**

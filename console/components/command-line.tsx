@@ -106,10 +106,10 @@ function Prompt({ children, history, node, onEscape, onRun, place }: PromptProps
   const [wasUsed, setUsed] = useState(false);
   const input = useRef<HTMLInputElement>(null);
   useFocusKey(input);
-  // Without the right to COMMAND LIST, there is only no completion.
   const readNames = async () =>
     wasUsed ? readCommandNames(await node.main.call('COMMAND', 'LIST')) : [];
-  const { begun, named } = lookUp(useLoad(readNames, [node, wasUsed]).value ?? [], line);
+  const names = useLoad(readNames, [node, node.login, wasUsed]);
+  const { begun, named } = lookUp(names.value ?? [], line);
   const onKeyDown = (event: KeyboardEvent) => {
     const completed = event.key === 'Tab' && !event.shiftKey ? completionOf(line, begun) : line;
     if (event.key === 'ArrowUp' || event.key === 'ArrowDown') {
@@ -128,6 +128,7 @@ function Prompt({ children, history, node, onEscape, onRun, place }: PromptProps
   };
   return (
     <form onSubmit={onSubmit}>
+      {names.error && line !== '' && <p class="hint muted">No completion: {names.error.message}</p>}
       {named === undefined ? <Names begun={begun} /> : <Syntax node={node} name={named} />}
       <div class="prompt">
         <span id="place">{place} ›</span>
@@ -166,13 +167,13 @@ function useFocusKey(input: { readonly current: HTMLInputElement | null }): void
 /** The docs of all commands at once would hold up the server for some ten milliseconds. */
 function Syntax({ name, node }: { name: string; node: ServerNode }) {
   const read = () => node.main.call('COMMAND', 'DOCS', name.replace(' ', '|')).then(readCommandDoc);
-  const { value } = useLoad(read, [node, name]);
+  const { error, value } = useLoad(read, [node, name]);
   return (
     <p class="hint">
       <code tabIndex={0}>
         <strong>{name}</strong> {value?.syntax}
       </code>
-      <span class="muted">{value?.summary}</span>
+      <span class="muted">{error?.message ?? value?.summary}</span>
     </p>
   );
 }

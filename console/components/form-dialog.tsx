@@ -1,7 +1,7 @@
 /** Asks for the values of a change, shows the commands that it will run, and runs them. */
 import type { ComponentChildren as Children } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { CommandWords } from '../data/replies.js';
+import { type Change, Conflict } from '../data/changes.js';
 import {
   briefCommandText,
   bytesOfText,
@@ -10,7 +10,8 @@ import {
   textOf,
   unescaped,
 } from '../data/text.js';
-import { Problem } from './basics.js';
+import type { Write } from '../data/write.js';
+import { useWrite, WriteStatus } from './outcomes.js';
 
 export interface FormInput {
   readonly label: string;
@@ -21,48 +22,66 @@ export interface FormInput {
   readonly isNumber?: boolean;
 }
 
-interface Form<Plan extends { readonly requests: readonly CommandWords[] }> {
+export interface Form {
   readonly title: string;
   readonly inputs: readonly FormInput[];
   /** The text of the button. */
   readonly action: string;
   readonly isDestructive?: boolean;
   /** @throws {Error} When the values are not valid. */
-  plan(values: string[]): Plan;
-  /** The text of a button that is offered after a failure, and its plan. */
-  readonly fallback?: { readonly action: string; readonly plan: Plan };
-  run(plan: Plan): Promise<unknown>;
+  plan(values: string[]): Change;
 }
 
-interface FormDialogProps<Plan extends { readonly requests: readonly CommandWords[] }> {
-  readonly form: Form<Plan>;
+interface FormDialogProps {
+  readonly form: Form;
+  readonly apply: (change: Change, write: Write) => Promise<unknown>;
+  /** The change has run, or may have. */
+  readonly onChange: (change: Change, isDone: boolean) => void;
   readonly onClose: () => void;
   /** Controls above the inputs. */
   readonly children?: Children;
 }
 
-export function FormDialog<Plan extends { readonly requests: readonly CommandWords[] }>(
-  props: FormDialogProps<Plan>,
+/** Sends the changes of a form. */
+function useSubmit(
+  { apply, form, onChange }: FormDialogProps,
+  values: string[],
+  close: () => void,
 ) {
+  const last = useRef<{ change?: Change; values?: string }>({}).current;
+  const { start, write } = useWrite(({ state }) => {
+    if (state === 'done') close();
+    if (state !== 'not done' && last.change) onChange(last.change, state === 'done');
+  });
+  const submit = (change?: Change) =>
+    start(
+      previewOf(() => change ?? form.plan(values)),
+      async (write) => {
+        last.values = JSON.stringify(values);
+        last.change = change ?? form.plan(values);
+        await apply(last.change, write);
+      },
+    );
+  const isSame = last.values === JSON.stringify(values);
+  const anyway = isSame && write?.error instanceof Conflict ? write.error.anyway : undefined;
+  return { anyway, submit, write };
+}
+
+export function FormDialog(props: FormDialogProps) {
   const { children, form, onClose } = props;
   const dialog = useRef<HTMLDialogElement>(null);
   const values = useValues(form.inputs);
-  const [state, setState] = useState<{ error?: Error; isRunning?: true }>({});
+  const close = () => dialog.current?.close();
+  const { anyway, submit, write } = useSubmit(props, values.bytes, close);
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const submit = async (event: Event, plan?: Plan) => {
+  const isUnknown = write?.state === 'unknown';
+  const onSubmit = (event: Event) => {
     event.preventDefault();
-    if (state.isRunning) return;
-    setState({ isRunning: true });
-    try {
-      await form.run(plan ?? form.plan(values.bytes));
-      dialog.current?.close();
-    } catch (error) {
-      setState({ error: error as Error });
-    }
+    if (!isUnknown) void submit();
   };
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="dialog-title">
-      <form onSubmit={submit}>
+      <form onSubmit={onSubmit}>
         <h2 id="dialog-title">{form.title}</h2>
         {children}
         {form.inputs.map((input) => (
@@ -78,19 +97,23 @@ export function FormDialog<Plan extends { readonly requests: readonly CommandWor
         )}
         <div class="preview">
           <span class="muted">Will run</span>
-          <pre>{previewOf(() => form.plan(values.bytes).requests)}</pre>
+          <pre>{previewOf(() => form.plan(values.bytes))}</pre>
         </div>
-        <Problem error={state.error} />
+        <WriteStatus write={write} />
         <div class="tools">
-          <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
+          <button type="button" onClick={close}>
+            {write?.state === 'sent' || isUnknown ? 'Close' : 'Cancel'}
           </button>
-          {state.error && form.fallback && (
-            <button type="button" onClick={(event) => submit(event, form.fallback?.plan)}>
-              {form.fallback.action}
+          {(anyway || isUnknown) && (
+            <button type="button" onClick={() => submit(anyway?.change)}>
+              {anyway?.action ?? 'Send again'}
             </button>
           )}
-          <button type="submit" class={form.isDestructive ? 'danger' : 'primary'}>
+          <button
+            type="submit"
+            class={form.isDestructive ? 'danger' : 'primary'}
+            aria-disabled={write?.isRunning || isUnknown}
+          >
             {form.action}
           </button>
         </div>
@@ -149,9 +172,9 @@ function Field(props: {
   );
 }
 
-function previewOf(requests: () => readonly CommandWords[]): string {
+function previewOf(plan: () => Change): string {
   try {
-    return requests().map(briefCommandText).join('\n');
+    return plan().requests.map(briefCommandText).join('\n') || 'Nothing: it is unchanged.';
   } catch (error) {
     return (error as Error).message;
   }

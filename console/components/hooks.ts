@@ -1,18 +1,25 @@
 /** Loading, polling, and the address of the page. */
 import { useCallback, useEffect, useMemo, useReducer, useState } from 'preact/hooks';
-import { hasCode } from '../connection/connection.js';
+import { hasCode } from '../data/replies.js';
 
+/** The error of a load that is still waiting. */
+export const LATE = new Error('Waiting for the server.');
+const LATE_MS = 3000;
+
+/** `Problem` shows all of it but the value. */
 export interface Loaded<T> {
   /** The last value, which stays while another is loaded. */
   readonly value: T | undefined;
   readonly error: Error | undefined;
+  /** When `value` was loaded. */
+  readonly atMs: number | undefined;
   reload(): void;
 }
 
 /**
  * Runs `load` whenever one of `inputs` changes.
  *
- * @param periodMs - If given, it runs again after this time, while the page is visible. That ends when ACL forbids it,
+ * @param periodMs - If given, it runs again after this time, while the page is visible. That ends when ACL rejects it,
  *   as each attempt would count as a denial in ACL LOG and in the metrics.
  * @param triggers - A change of one runs it again too, but the value stays meanwhile.
  */
@@ -23,7 +30,7 @@ export function useLoad<T>(
   triggers: unknown[] = [],
 ): Loaded<T> {
   const subject = useMemo(() => ({}), inputs);
-  const [state, setState] = useState<{ subject?: object; value?: T | undefined; error?: Error }>(
+  const [state, setState] = useState<Partial<Loaded<T>> & { subject?: object; isLate?: boolean }>(
     {},
   );
   const [round, reload] = useReducer((count: number, _: unknown) => count + 1, 0);
@@ -33,23 +40,20 @@ export function useLoad<T>(
     const again = () => {
       if (periodMs !== undefined && isWanted) timer = setTimeout(tick, periodMs);
     };
-    const failed = (error: Error) =>
-      setState((old) => ({
-        subject,
-        error,
-        value: old.subject === subject ? old.value : undefined,
-      }));
-    const run = () =>
-      load().then(
-        (value) => {
-          if (isWanted) setState({ subject, value });
-          again();
-        },
-        (error) => {
-          if (isWanted) failed(error);
-          if (!hasCode(error, 'NOPERM')) again();
-        },
+    const update = (change: typeof state) => {
+      if (!isWanted) return;
+      setState((old) => ({ ...(old.subject === subject && old), subject, ...change }));
+    };
+    const run = async () => {
+      timer = setTimeout(() => update({ isLate: true }), LATE_MS);
+      const result = await load().then(
+        (value) => ({ value, error: undefined, atMs: Date.now() }),
+        (error: Error) => ({ error }),
       );
+      clearTimeout(timer);
+      update({ ...result, isLate: false });
+      if (!hasCode(result.error, 'NOPERM', 'WRONGPASS')) again();
+    };
     const tick = () => (document.hidden ? again() : void run());
     void run();
     return () => {
@@ -57,8 +61,8 @@ export function useLoad<T>(
       clearTimeout(timer);
     };
   }, [subject, round, ...triggers]);
-  const { error, value } = state.subject === subject ? state : ({} as typeof state);
-  return { error, value, reload: () => reload(null) };
+  const { atMs, error, isLate, value } = state.subject === subject ? state : ({} as typeof state);
+  return { atMs, error: error ?? (isLate ? LATE : undefined), value, reload: () => reload(null) };
 }
 
 /** Returns a function that renders the component again, at most once per `ms`: for state that changes in place. */

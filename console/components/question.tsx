@@ -29,13 +29,13 @@ export function Question(props: {
   const aim = { db: terminal.nextDb, address: session.addressOf(node), keysIn };
   const args = words.slice(1).map((word) => textOf(word));
   const others = session.members.filter(({ id, slots }) => id !== node.id && slots.length > 0);
+  const notTo =
+    others.length > 0 ? `, not to ${others.map(({ address }) => address).join(' or ')}` : '';
   return (
     <div class="question notice warn" role="alertdialog" aria-labelledby="question">
       <p id="question">
         <strong>{textOf(words[0] ?? '').toUpperCase()}</strong> {consequenceOf(words)?.(aim, args)}.
-        {others.length > 0 &&
-          isLocal(words) &&
-          ` It is sent to this node only, not to ${others.map(({ address }) => address).join(' or ')}.`}{' '}
+        {session.mode === 'cluster' && isLocal(words) && ` It is sent to this node only${notTo}.`}{' '}
         Type yes to run it.
       </p>
       <div class="tools">

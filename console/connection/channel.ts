@@ -16,6 +16,15 @@ export interface Target {
   readonly login: ConsoleLogin | null;
 }
 
+/** A server cannot be reached, or has stopped answering. */
+export class Outage extends Error {}
+
+/** Behind a proxy, the page's own console may be under a path. */
+export function socketUrl(origin: string, name: string): string {
+  const path = origin === location.origin ? location.pathname.replace(/\/$/, '') : '';
+  return `${origin.replace('http', 'ws')}${path}/${name}`;
+}
+
 export interface ChannelListener {
   received(value: ReplyValue | Push): void;
   /** Not called after `close`. */
@@ -46,19 +55,20 @@ export class Channel {
   ) {
     this.listener = listener;
     this.maxReplyBytes = maxReplyBytes;
-    const path = origin === location.origin ? new URL('resp', location.href).pathname : '/resp';
-    this.socket = new WebSocket(`${origin.replace('http', 'ws')}${path}`);
+    this.socket = new WebSocket(socketUrl(origin, 'resp'));
     this.socket.binaryType = 'arraybuffer';
     this.socket.onmessage = ({ data }) => this.receive(new Uint8Array(data));
-    this.socket.onclose = () => this.fail(new Error('The connection to the server was lost.'));
+    this.socket.onclose = () => this.fail(new Outage('The connection to the server was lost.'));
     const auth = login === null ? [] : ['AUTH', login.user, login.password];
     this.socket.onopen = () => this.send([['HELLO', 3, ...auth, 'SETNAME', name]]);
-    this.opened = this.greet(listener);
+    this.opened = this.greet(listener, new URL(origin).host);
   }
 
   /** Takes the first reply, and then hands over to the listener. */
-  private greet(listener: ChannelListener): Promise<ReplyValue> {
-    const timer = setTimeout(() => this.fail(new Error(NO_ANSWER)), CONNECT_TIMEOUT_MS);
+  private greet(listener: ChannelListener, host: string): Promise<ReplyValue> {
+    const timer = setTimeout(() => this.fail(new Outage(NO_ANSWER)), CONNECT_TIMEOUT_MS);
+    // A browser does not tell a page why a WebSocket was rejected.
+    const unreachable = `Cannot connect to ${host}. The server is down, or rejects this page: see http-origins and tls-auth-clients.`;
     return new Promise<ReplyValue>((resolve, reject) => {
       this.listener = {
         received: (value) => {
@@ -66,7 +76,7 @@ export class Channel {
           this.listener = listener;
           resolve(value as ReplyValue);
         },
-        closed: (reason) => reject(reason instanceof ReplyError ? reason : UNREACHABLE),
+        closed: (reason) => reject(reason instanceof ReplyError ? reason : new Outage(unreachable)),
       };
     }).finally(() => clearTimeout(timer));
   }
@@ -105,7 +115,3 @@ export class Channel {
 
 export const TOO_LARGE = new Error('The reply is larger than 16 MiB, so it was not read.');
 export const NO_ANSWER = 'The server does not answer.';
-/** A browser does not tell a page why a WebSocket was refused. */
-const UNREACHABLE = new Error(
-  'Cannot connect. The server is down, or refuses this page: see http-origins and tls-auth-clients.',
-);

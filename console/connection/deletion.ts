@@ -1,5 +1,6 @@
 /** Deletes the keys that match a pattern: it counts them first, and then deletes those and no others. */
 import { ReplyError } from '../../protocol/reply-decoder.js';
+import { Write } from '../data/write.js';
 import type { KeyQuery, LiveSource } from './key-source.js';
 
 /** The names stay in the memory of the page. */
@@ -18,14 +19,20 @@ export class Deletion {
   total = 0;
   /** Names the primaries that were not scanned. */
   gap = '';
-  /** Keys that were sent to UNLINK, and those of them that it deleted or refused. */
+  /** The servers that were. */
+  place: string | undefined;
+  /** Keys for which UNLINK has replied, and those of them that it deleted or rejected. */
   done = 0;
   deleted = 0;
-  refused = 0;
+  rejected = 0;
+  /** Keys for which it has not. */
+  unknown = 0;
   error: Error | undefined;
+  /** Resolves when `delete` has ended. */
+  ended: Promise<unknown> = Promise.resolve();
   private readonly source: LiveSource;
   private readonly changed: () => void;
-  private isStopped = false;
+  isStopped = false;
 
   constructor(source: LiveSource, query: KeyQuery, changed: () => void) {
     this.source = source;
@@ -37,9 +44,9 @@ export class Deletion {
     const { found, query, source } = this;
     let room = MAX_NAME_BYTES;
     try {
-      const { gap, sizes } = await source.databases();
-      Object.assign(this, { gap, total: sizes.get(query.db) ?? 0 });
-      for await (const { keys, visited } of source.scan(query)) {
+      const { gap, place, scan, sizes } = await source.databases();
+      Object.assign(this, { gap, place, total: sizes.get(query.db) ?? 0 });
+      for await (const { keys, visited } of scan(query)) {
         this.isPartial = this.isStopped || room < 0;
         if (this.isPartial) break;
         for (const key of keys) room -= BYTES_PER_NAME + key.length;
@@ -54,30 +61,40 @@ export class Deletion {
     this.changed();
   }
 
-  async delete(): Promise<void> {
+  delete(): void {
+    Object.assign(this, { state: 'deleting', isStopped: false, error: undefined });
+    const write = new Write((write) => this.unlink(write));
+    this.ended = write.ended.then(() => {
+      this.error = write.error ?? this.error;
+      this.unknown = write.unanswered.length;
+      this.state = 'ended';
+      this.changed();
+    });
+  }
+
+  private async unlink(write: Write): Promise<void> {
     const { query, source } = this;
     const keys = [...this.found];
-    Object.assign(this, { state: 'deleting', isStopped: false, error: undefined });
-    try {
-      while (this.done < keys.length && !this.isStopped) {
-        this.changed();
-        const batch = keys.slice(this.done, this.done + BATCH);
-        for (const reply of await source.askEach(query.db, batch, (key) => ['UNLINK', key])) {
-          if (typeof reply === 'number') this.deleted += reply;
-          else this.refused++;
-          if (reply instanceof ReplyError) this.error = reply;
-        }
-        this.done += batch.length;
-        await source.pace(batch[0] ?? '');
+    while (this.done < keys.length && !this.isStopped) {
+      this.changed();
+      const batch = keys.slice(this.done, this.done + BATCH);
+      for await (const [, reply] of source.askEach(
+        query.db,
+        batch,
+        (key) => ['UNLINK', key],
+        write,
+      )) {
+        this.done++;
+        if (typeof reply === 'number') this.deleted += reply;
+        else this.rejected++;
+        if (reply instanceof ReplyError) this.error = reply;
       }
-    } catch (error) {
-      this.error = error as Error;
+      await source.pace(batch[0] ?? '');
     }
-    this.state = 'ended';
-    this.changed();
   }
 
   stop(): void {
     this.isStopped = true;
+    this.changed();
   }
 }

@@ -1,7 +1,8 @@
 /** Where the Keys page gets its data: from servers, or from the recording of a test. */
+import type { Change } from '../data/changes.js';
 import type { CommandWords, Reply } from '../data/replies.js';
-import type { AllowedActions } from '../data/rights.js';
 import type { KeyFacts, Reading, Value } from '../data/values.js';
+import type { Write } from '../data/write.js';
 
 export interface KeyQuery {
   readonly db: number;
@@ -22,11 +23,13 @@ export interface Databases {
   readonly sizes: ReadonlyMap<number, number>;
   /** Says which keys a scan cannot find; empty if there are none. */
   readonly gap: string;
+  /** The servers that a scan covers, in words. */
+  readonly place?: string;
+  scan(query: KeyQuery): AsyncIterable<ScanStep>;
 }
 
 export interface KeySource {
   databases(): Promise<Databases>;
-  scan(query: KeyQuery): AsyncIterable<ScanStep>;
   /** As TYPE names them; null where ACL forbids it. */
   types(db: number, keys: readonly string[]): Promise<(string | null)[]>;
   facts(db: number, key: string): Promise<KeyFacts>;
@@ -40,19 +43,26 @@ export interface KeySource {
 
 /** A source that is a running server, not a recording. */
 export interface LiveSource extends KeySource {
-  /** The servers, in words. */
-  readonly place: string;
-  /** Runs a reader or a change on the node of a key. @param isSlow - Whether it may take long, and its replies have any size. */
+  /** Runs a reader on the node of a key. @param isSlow - Whether it may take long, and its replies have any size. */
   run<T>(db: number, key: string, begin: () => Reading<T>, isSlow?: boolean): Promise<T>;
-  /** Sends a request about each key to its node. The replies are in the order of the keys. */
+  apply(db: number, change: Change, write: Write): Promise<void>;
+  /**
+   * Sends a request about each key to its node, and yields the replies as they arrive.
+   *
+   * @param write - Required if the requests change data.
+   */
   askEach(
     db: number,
     keys: readonly string[],
     ask: (key: string) => CommandWords,
-  ): Promise<(Reply | undefined)[]>;
+    write?: Write,
+  ): AsyncIterable<readonly [key: string, reply: Reply]>;
   /** Waits a moment if the node of a key is busy with other clients. */
   pace(key: string): Promise<unknown>;
-  rightsOfKey(db: number, key: string, type: string): Promise<AllowedActions>;
-  /** Whether keys can be created and deleted. @param sample - Any key of the database. */
-  rightsOfDatabase(db: number, sample: string): Promise<AllowedActions>;
+  /** The names of the changes of a key that the user may make. */
+  allowed<Name extends string>(
+    db: number,
+    key: string,
+    changes: Partial<Record<Name, Change | undefined>>,
+  ): Promise<ReadonlySet<Name>>;
 }

@@ -1,20 +1,22 @@
 /** The keys of a server, or of all primaries of a cluster. */
 import { keySlot } from '../../datatypes/store/slots/slots.js';
 import { infoFields, infoRecords } from '../../protocol/info-fields.js';
-import { ReplyError } from '../../protocol/reply-decoder.js';
+import { applyChange, type Change } from '../data/changes.js';
 import { ownerOf } from '../data/cluster-nodes.js';
 import { counted } from '../data/format.js';
 import {
   type CommandWords,
+  hasCode,
   isRedirect,
   listOf,
   type Reply,
   stringsOf,
   withoutErrors,
 } from '../data/replies.js';
-import { RightsReader } from '../data/rights.js';
 import { arrayOfBytes } from '../data/text.js';
 import { type Reading, readFacts, readValue } from '../data/values.js';
+import type { Write } from '../data/write.js';
+import { Outage } from './channel.js';
 import type { Databases, KeyQuery, LiveSource, ScanStep } from './key-source.js';
 import { SCAN_COUNT, type ServerNode, type Session } from './session.js';
 
@@ -25,32 +27,22 @@ const ASKING: CommandWords = ['ASKING'];
 
 export class LiveKeys implements LiveSource {
   readonly live = this;
-  private readonly rights = new RightsReader();
   private readonly session: Session;
-  /** The addresses of the primaries that `databases` could not reach. */
-  private missing: readonly string[] = [];
 
   constructor(session: Session) {
     this.session = session;
   }
 
-  get place(): string {
-    const { session } = this;
-    if (session.members.length === 0) return session.addressOf(session.home);
-    return `the cluster's ${counted(this.shards.length, 'primary')}`;
-  }
-
-  /** The console of each primary; undefined for one that has none. */
+  /** The console of each primary; undefined for one that has none, or has failed. */
   private get shards(): { address: string; node: ServerNode | undefined }[] {
-    const { home, members } = this.session;
-    if (members.length === 0) return [{ address: '', node: home }];
-    // A primary without slots has keys while it imports its first one.
-    const primaries = members.filter(
-      ({ flags, id, primaryId, slots }) =>
-        slots.length > 0 ||
-        (primaryId === null && !flags.includes('fail') && this.session.nodeOf(id) !== undefined),
-    );
-    return primaries.map(({ address, id }) => ({ address, node: this.session.nodeOf(id) }));
+    const { session } = this;
+    const { home, members } = session;
+    if (members.length === 0) return [{ address: session.addressOf(home), node: home }];
+    return members.flatMap(({ address, flags, id, primaryId, slots }) => {
+      const node = flags.includes('fail') ? undefined : session.nodeOf(id);
+      // A primary without slots has keys while it imports its first one.
+      return slots.length > 0 || (primaryId === null && node) ? [{ address, node }] : [];
+    });
   }
 
   private nodeFor(key: string): ServerNode | undefined {
@@ -60,61 +52,80 @@ export class LiveKeys implements LiveSource {
   }
 
   async databases(): Promise<Databases> {
-    if (this.session.members.length > 0) await this.session.readMembers();
+    const { session } = this;
+    await session.updateMembers();
+    const { shards } = this;
+    const infos = await Promise.all(
+      shards.map(({ node }) =>
+        node?.main.batch([['INFO', 'keyspace']]).catch((error) => {
+          if (session.members.length === 0) throw error;
+        }),
+      ),
+    );
     const sizes = new Map([[0, 0]]);
-    const missing: string[] = [];
-    for (const { address, node } of this.shards) {
-      const [info] = (await node?.main.batch([['INFO', 'keyspace']]).catch(() => [])) ?? [];
-      if (info === undefined && address !== '') missing.push(address);
-      else if (typeof info !== 'string') {
+    for (const [info] of infos.filter((replies) => replies !== undefined)) {
+      if (typeof info !== 'string') {
         for (let db = 0; db < USUAL_DATABASES; db++) sizes.set(db, Number.NaN);
       }
       for (const [db, { keys }] of infoRecords(infoFields(`${info}`), /^db(\d+)$/)) {
         sizes.set(Number(db), (sizes.get(Number(db)) ?? 0) + Number(keys));
       }
     }
-    this.missing = missing;
-    const gap = `The keys of ${counted(missing.length, 'primary')} are not shown: ${missing.join(', ')}. A node must be up, and its console must be listed in http-origins.`;
-    return { sizes, gap: missing.length > 0 ? gap : '' };
+    const nodes = shards.flatMap(({ node }, i) => (node && infos[i] ? [node] : []));
+    const missing = shards.filter((_, i) => !infos[i]).map(({ address }) => address);
+    const some = missing.length > 0 ? `${nodes.length} of ` : '';
+    const place =
+      session.members.length === 0
+        ? session.addressOf(session.home)
+        : `${some}the cluster's ${counted(shards.length, 'primary')}`;
+    return { sizes, place, gap: this.gapOf(missing), scan: (query) => scan(nodes, query) };
   }
 
-  async *scan({ db, match, type }: KeyQuery): AsyncIterable<ScanStep> {
-    const options = ['MATCH', match, ...(type === '' ? [] : ['TYPE', type])];
-    for (const { address, node } of this.shards) {
-      if (node === undefined || this.missing.includes(address)) continue;
-      let [cursor, count] = ['0', SCAN_COUNT];
-      do {
-        const [page] = withoutErrors(
-          await node.main.batch([['SCAN', cursor, 'COUNT', count, ...options]], db),
-        );
-        const [next, keys] = listOf(page);
-        yield { keys: stringsOf(keys), visited: count };
-        cursor = `${next}`;
-        count = await node.pace();
-      } while (cursor !== '0');
+  /** @param missing - The addresses of the primaries that could not be reached. */
+  private gapOf(missing: readonly string[]): string {
+    const { home, members, membersError, mode } = this.session;
+    const reason =
+      membersError?.message ?? 'A node must be up, and its console must be listed in http-origins.';
+    if (mode === 'cluster' && members.length === 0) {
+      return `Only the keys of ${this.session.addressOf(home)} are shown. The other nodes of the cluster are not known: ${reason}`;
     }
+    if (missing.length === 0) return '';
+    return `The keys of ${counted(missing.length, 'primary')} are not shown: ${missing.join(', ')}. ${reason}`;
   }
 
   async types(db: number, keys: readonly string[]): Promise<(string | null)[]> {
-    const replies = await this.askEach(db, keys, (key) => ['TYPE', key]);
-    return replies.map((reply) => (typeof reply === 'string' ? reply : null));
+    const types = new Map<string, string>();
+    for await (const [key, reply] of this.askEach(db, keys, (key) => ['TYPE', key])) {
+      if (!hasCode(reply, 'NOPERM')) types.set(key, `${withoutErrors([reply])[0]}`);
+    }
+    return keys.map((key) => types.get(key) ?? null);
   }
 
-  async askEach(db: number, keys: readonly string[], ask: (key: string) => CommandWords) {
+  async *askEach(
+    db: number,
+    keys: readonly string[],
+    ask: (key: string) => CommandWords,
+    write?: Write,
+  ): AsyncIterable<readonly [string, Reply]> {
+    function* send(some: readonly string[], isRedirected = false): Reading<Reply[]> {
+      const replies = write ? yield* write.send(some.map(ask)) : yield some.map(ask);
+      if (isRedirected) withoutErrors(replies.filter(isRedirect));
+      return replies;
+    }
     const nodes = keys.map((key) => this.nodeFor(key));
-    const replies = new Map<string, Reply | undefined>();
+    const redirected: string[] = [];
     for (const node of new Set(nodes)) {
       const own = keys.filter((_, i) => nodes[i] === node);
-      const got = await node?.main.batch(own.map(ask), db);
-      for (const [i, key] of own.entries()) replies.set(key, got?.[i]);
+      const replies = await this.route(db, `${own[0]}`, () => send(own), write ?? 'main');
+      for (const [i, key] of own.entries()) {
+        if (isRedirect(replies[i])) redirected.push(key);
+        else yield [key, replies[i] ?? null];
+      }
     }
-    for (const [key, reply] of replies) {
-      if (!isRedirect(reply)) continue;
-      const error = (thrown: unknown) =>
-        thrown instanceof ReplyError ? thrown : Promise.reject(thrown);
-      replies.set(key, await this.run(db, key, () => readOne(ask(key))).catch(error));
+    for (const key of redirected) {
+      const [reply = null] = await this.route(db, key, () => send([key], true), write ?? 'values');
+      yield [key, reply];
     }
-    return keys.map((key) => replies.get(key));
   }
 
   async pace(key: string): Promise<unknown> {
@@ -129,36 +140,73 @@ export class LiveKeys implements LiveSource {
     return this.run(db, key, () => readValue(key, type, ''));
   }
 
-  rightsOfKey(db: number, key: string, type: string) {
-    return this.run(db, key, () => this.rights.ofKey(key, type), true);
+  allowed<Name extends string>(
+    db: number,
+    key: string,
+    changes: Partial<Record<Name, Change | undefined>>,
+  ): Promise<ReadonlySet<Name>> {
+    return this.route(db, key, ({ rights }) => rights.allowed(changes), 'slow');
   }
 
-  rightsOfDatabase(db: number, sample: string) {
-    return this.run(db, sample, () => this.rights.ofDatabase(sample), true);
+  run<T>(db: number, key: string, begin: () => Reading<T>, isSlow = false): Promise<T> {
+    return this.route(db, key, begin, isSlow ? 'slow' : 'values');
   }
 
-  async run<T>(db: number, key: string, begin: () => Reading<T>, isSlow = false): Promise<T> {
+  apply(db: number, change: Change, write: Write): Promise<void> {
+    return this.route(db, change.key, () => applyChange(change, write), write);
+  }
+
+  /** Follows redirects and failovers. It never repeats a write that may have run. @param via - A connection, or a write. */
+  private async route<T>(
+    db: number,
+    key: string,
+    begin: (node: ServerNode) => Reading<T>,
+    via: 'main' | 'values' | 'slow' | Write,
+  ): Promise<T> {
+    const { session } = this;
+    const isWrite = typeof via !== 'string';
     let [node, isAsking] = [this.nodeFor(key), false];
     for (let left = MAX_REDIRECTS; ; left--) {
-      if (node === undefined)
-        throw new Error('The node of this key has no console that this page knows.');
       try {
-        return await (isSlow ? node.slow : node.values).run(
-          isAsking ? asking(begin()) : begin(),
-          db,
-        );
+        if (node === undefined) throw new Outage(NO_CONSOLE);
+        const reading = isAsking ? asking(begin(node)) : begin(node);
+        return await node[isWrite ? 'writes' : via].run(reading, db, isWrite);
       } catch (error) {
-        if (!isRedirect(error) || left === 0) throw error;
-        isAsking = error.code === 'ASK';
-        if (!isAsking) await this.session.readMembers();
-        node = await this.session.nodeAt(error.message.split(' ')[2]);
+        const mayHaveMoved = isRedirect(error) || error instanceof Outage;
+        if (!mayHaveMoved || left === 0 || (isWrite && via.state === 'sent')) throw error;
+        isAsking = hasCode(error, 'ASK');
+        if (!isAsking) await session.updateMembers();
+        const old = node;
+        node = isRedirect(error)
+          ? await session.nodeAt(error.message.split(' ')[2])
+          : this.nodeFor(key);
+        if (node === undefined || (node === old && !isRedirect(error))) {
+          throw isRedirect(error) ? new Error(`${NO_CONSOLE} ${error.message}`) : error;
+        }
       }
     }
   }
 }
 
-function* readOne(request: CommandWords): Reading<Reply | undefined> {
-  return withoutErrors(yield [request])[0];
+const NO_CONSOLE = 'The node of this key has no console that this page knows.';
+
+async function* scan(
+  nodes: readonly ServerNode[],
+  { db, match, type }: KeyQuery,
+): AsyncIterable<ScanStep> {
+  const options = ['MATCH', match, ...(type === '' ? [] : ['TYPE', type])];
+  for (const node of nodes) {
+    let [cursor, count] = ['0', SCAN_COUNT];
+    do {
+      const [page] = withoutErrors(
+        await node.main.batch([['SCAN', cursor, 'COUNT', count, ...options]], db),
+      );
+      const [next, keys] = listOf(page);
+      yield { keys: stringsOf(keys), visited: count };
+      cursor = `${next}`;
+      count = await node.pace();
+    } while (cursor !== '0');
+  }
 }
 
 /** Puts ASKING before each request. Before MULTI, it holds for the whole transaction. */

@@ -26,10 +26,10 @@ export class RecordedKeys implements KeySource {
     const sizes = new Map([[0, 0]]);
     for (const { db } of keys) sizes.set(db, (sizes.get(db) ?? 0) + 1);
     const gap = `The report had no room for ${counted(droppedKeys, 'more key')}.`;
-    return { sizes, gap: droppedKeys > 0 ? gap : '' };
+    return { sizes, gap: droppedKeys > 0 ? gap : '', scan: (query) => this.scan(query) };
   }
 
-  async *scan({ db, match, type }: KeyQuery): AsyncIterable<ScanStep> {
+  private async *scan({ db, match, type }: KeyQuery): AsyncIterable<ScanStep> {
     const matches = globTest(match);
     const all = this.report.keys.filter((key) => key.db === db);
     const found = all.filter((key) => (type === '' || key.type === type) && matches(key.name));

@@ -1,7 +1,8 @@
 /** The servers that the page is signed in to: the one that served it, and the nodes of its cluster that have a console. */
 import { infoFields } from '../../protocol/info-fields.js';
 import { type ClusterNodeInfo, readClusterNodes } from '../data/cluster-nodes.js';
-import { fieldsOf, withoutErrors } from '../data/replies.js';
+import { errorIn, fieldsOf, hasCode, withoutErrors } from '../data/replies.js';
+import { RightsReader } from '../data/rights.js';
 import { Samples } from '../data/samples.js';
 import type { ConsoleLogin, Target } from './channel.js';
 import { Connection } from './connection.js';
@@ -16,16 +17,21 @@ const QUIET_SCAN_COUNT = 5000;
 
 export class ServerNode implements Target {
   readonly origin: string;
-  readonly login: ConsoleLogin | null;
+  login: ConsoleLogin | null;
   /** CLUSTER MYID; empty outside a cluster, and until the node has answered. */
   id = '';
   /** The connection for statistics and scans. */
   readonly main = new Connection(this);
   /** For values, where a huge reply may end the connection. */
   readonly values = new Connection(this);
-  /** For what must not hold up the rest: a value of any size, and asking for rights, which CLIENT PAUSE holds up. */
+  /** For what must not hold up the rest: a value of any size, and asking for permissions, which CLIENT PAUSE holds up. */
   readonly slow = new Connection(this, Number.POSITIVE_INFINITY);
-  readonly samples = new Samples();
+  /** For writes, which CLIENT PAUSE holds up too. */
+  readonly writes = new Connection(this, Number.POSITIVE_INFINITY);
+  rights = new RightsReader();
+  samples = new Samples();
+  /** Why the samples have no latencies. */
+  latencyError: Error | undefined;
   private polledAtMs = 0;
 
   constructor(origin: string, login: ConsoleLogin | null) {
@@ -33,14 +39,23 @@ export class ServerNode implements Target {
     this.login = login;
   }
 
+  /** Closes the connections, and forgets what was learned through them. */
+  reset(login: ConsoleLogin | null): void {
+    for (const connection of [this.main, this.values, this.slow, this.writes]) connection.close();
+    this.login = login;
+    this.rights = new RightsReader();
+    this.samples = new Samples();
+    this.latencyError = undefined;
+  }
+
   async poll(): Promise<void> {
     this.polledAtMs = Date.now();
+    // Each denial would count in ACL LOG.
+    const latency = hasCode(this.latencyError, 'NOPERM') ? [] : [['LATENCY', 'HISTOGRAM']];
     try {
-      const [info = null, histograms] = await this.main.batch([
-        ['INFO', 'ALL'],
-        ['LATENCY', 'HISTOGRAM'],
-      ]);
+      const [info = null, histograms] = await this.main.batch([['INFO', 'ALL'], ...latency]);
       this.samples.add(Date.now(), infoFields(`${withoutErrors([info])[0]}`), histograms);
+      if (histograms !== undefined) this.latencyError = errorIn(histograms);
     } catch (error) {
       this.samples.miss(Date.now());
       throw error;
@@ -49,6 +64,7 @@ export class ServerNode implements Target {
 
   /** Waits between two steps of a scan, if the server is busy with other clients. Returns the COUNT of the next step. */
   async pace(): Promise<number> {
+    // The top bar and the scan itself report an outage.
     if (Date.now() - this.polledAtMs > 2000) await this.poll().catch(() => {});
     // The page's own scans and deletions do not count.
     const others = this.samples.commands.filter(
@@ -61,15 +77,22 @@ export class ServerNode implements Target {
   }
 }
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+export const pause = (ms: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
+
+/** A node that hangs must not hold up what the others can tell. */
+export const PATIENCE_MS = 1500;
 
 export class Session {
   readonly home: ServerNode;
   /** The name of the user. */
-  user: string;
+  user = '';
   mode: 'standalone' | 'cluster' | 'sentinel' = 'standalone';
   /** CLUSTER NODES, as last read. */
   members: readonly ClusterNodeInfo[] = [];
+  /** Why members, or their consoles, are not known, if a server has said so. */
+  membersError: Error | undefined;
+  /** The node that has last told the members. */
+  private informant: ServerNode;
   private readonly nodes: readonly ServerNode[];
   private identifying: Promise<unknown> | null = null;
 
@@ -77,7 +100,7 @@ export class Session {
     this.home = new ServerNode(location.origin, login);
     const others = [...new Set(origins)].filter((origin) => origin !== location.origin);
     this.nodes = [this.home, ...others.map((origin) => new ServerNode(origin, login))];
-    this.user = login?.user ?? 'default';
+    this.informant = this.home;
   }
 
   /** @throws {Error} When the server cannot be reached, or refuses the login. */
@@ -85,35 +108,59 @@ export class Session {
     const session = new Session(origins, login);
     const { main } = session.home;
     const [user] = await main.batch([['ACL', 'WHOAMI']]);
-    if (typeof user === 'string') session.user = user;
+    // A denial names the user too, who may be that of a certificate.
+    const denied = /^NOPERM User (\S+) has/.exec(errorIn(user)?.message ?? '')?.[1];
+    session.user = typeof user === 'string' ? user : (login?.user ?? denied ?? 'default');
     session.mode = fieldsOf(main.hello).mode as Session['mode'];
-    // The pages that need the members report why they cannot be read.
-    if (session.mode === 'cluster') await session.readMembers().catch(() => {});
+    await session.updateMembers();
     return session;
   }
 
-  /** Reads CLUSTER NODES, from another node if this page's own is down, and looks for the consoles of the members. */
+  /** Goes on as another user. */
+  switchTo(login: ConsoleLogin): void {
+    for (const node of this.nodes) node.reset(login);
+    this.user = login.user;
+  }
+
+  /** As `readMembers`, but a failure leaves the known members, and is kept in `membersError`. */
+  async updateMembers(): Promise<void> {
+    if (this.mode !== 'cluster') return;
+    await this.readMembers().catch((error) => {
+      this.membersError = error;
+    });
+  }
+
+  /** Reads CLUSTER NODES, from other members if one is down or hangs, and looks for the consoles of the members. */
   async readMembers(): Promise<readonly ClusterNodeInfo[]> {
-    const ask = ({ main }: ServerNode) => main.call('CLUSTER', 'NODES');
-    const text = await ask(this.home).catch((error) =>
-      Promise.any(this.nodes.slice(1).map(ask)).catch(() => Promise.reject(error)),
-    );
-    this.members = readClusterNodes(`${text}`);
-    const isComplete = this.members.every(({ id }) => this.nodeOf(id) !== undefined);
-    if (!isComplete) await this.identify();
+    const ask = async (node: ServerNode) => {
+      const [reply = null] = await node.main.batch([['CLUSTER', 'NODES']]);
+      return { node, reply };
+    };
+    const first = ask(this.informant);
+    const others = this.members.flatMap(({ id }) => this.nodeOf(id) ?? []);
+    const { node, reply } =
+      (await Promise.race([first.catch(() => undefined), pause(PATIENCE_MS)])) ??
+      (await Promise.any([first, ...others.map(ask)]).catch(() => first));
+    this.members = readClusterNodes(`${withoutErrors([reply])[0]}`);
+    this.informant = node;
+    if (this.members.every(({ id }) => this.nodeOf(id) !== undefined))
+      this.membersError = undefined;
+    else await this.identify();
     return this.members;
   }
 
   /** An origin that cannot be reached is asked again, and holds up the page only for a moment. */
-  private async identify(): Promise<void> {
-    this.identifying ??= Promise.allSettled(
-      this.nodes.map(async (node) => {
-        node.id = `${await node.main.call('CLUSTER', 'MYID')}`;
-      }),
-    ).finally(() => {
+  private identify(): Promise<unknown> {
+    if (this.identifying !== null) return this.identifying;
+    const ask = async (node: ServerNode) => {
+      node.id = `${await node.main.call('CLUSTER', 'MYID')}`;
+    };
+    const all = Promise.all(this.nodes.map((node) => ask(node).catch(errorIn))).then((errors) => {
+      this.membersError = errors.find((error) => error !== undefined);
       this.identifying = null;
     });
-    await Promise.race([this.identifying, pause(3000)]);
+    this.identifying = Promise.race([all, pause(2 * PATIENCE_MS)]);
+    return this.identifying;
   }
 
   /** The console of a member of the cluster, if it has one that this page knows. */
@@ -124,7 +171,7 @@ export class Session {
   /** The console of the member that a redirect names. */
   async nodeAt(address: string | undefined): Promise<ServerNode | undefined> {
     const find = () => this.nodeOf(this.members.find((one) => one.address === address)?.id);
-    if (find() === undefined) await this.readMembers().catch(() => {});
+    if (find() === undefined) await this.updateMembers();
     return find();
   }
 
@@ -142,8 +189,6 @@ export class Session {
   }
 
   close(): void {
-    for (const { main, slow, values } of this.nodes) {
-      for (const connection of [main, slow, values]) connection.close();
-    }
+    for (const node of this.nodes) node.reset(null);
   }
 }

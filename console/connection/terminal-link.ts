@@ -16,6 +16,8 @@ export interface TerminalLinkListener {
 export class TerminalLink {
   /** The database that the server has selected for it. */
   db = 0;
+  /** The request that was sent last. */
+  sent: CommandWords | null = null;
   private readonly channel: Channel;
   private awaited: { isPush: boolean; resolve(value: ReplyValue | Push): void } | null = null;
 
@@ -39,7 +41,11 @@ export class TerminalLink {
     return new Promise((resolve) => {
       this.awaited = { isPush: SUBSCRIBING.test(`${request[0]}`), resolve };
       this.channel.opened.then(
-        () => this.channel.send([request]),
+        () => {
+          this.sent = request;
+          this.channel.send([request]);
+        },
+        // The constructor reports it.
         () => {},
       );
     });

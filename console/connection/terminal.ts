@@ -11,6 +11,7 @@ import { consequenceOf } from '../data/dangers.js';
 import { counted, Limits, replyText } from '../data/format.js';
 import { isRedirect } from '../data/replies.js';
 import { commandText } from '../data/text.js';
+import type { ConsoleLogin } from './channel.js';
 import type { ServerNode, Session } from './session.js';
 import { TerminalLink } from './terminal-link.js';
 
@@ -24,6 +25,8 @@ export interface TerminalListener {
   changed(): void;
   /** A command has selected another database. */
   selected(db: number): void;
+  /** A command has logged in. */
+  loggedIn(login: ConsoleLogin): void;
   /** A command has run, which may have changed data. */
   ran(words: Words): void;
 }
@@ -37,6 +40,13 @@ const STREAMING = /^([ps]?subscribe|monitor)$/;
 const ENDING = /^(exec|discard|reset)$/;
 
 const nameOf = (words: Words) => words[0]?.split('\0', 1)[0]?.toLowerCase() ?? '';
+
+/** The login in an AUTH or HELLO that has succeeded. */
+function loginIn(words: Words): ConsoleLogin | null {
+  const secrets = /^(auth|hello)$/.test(nameOf(words)) ? passwordsIn(words) : [];
+  const [password, user = 'default'] = secrets.map((at) => words[at]).reverse();
+  return password === undefined ? null : { user, password };
+}
 
 export class Terminal {
   lines: readonly TerminalLine[] = [];
@@ -110,7 +120,8 @@ export class Terminal {
     const name = nameOf(running ?? []);
     const wasOpen = this.queued !== null || this.isWatching || /^(multi|watch)$/.test(name);
     const isCut = wasOpen && !ENDING.test(name);
-    const isUnknown = running !== null && kind === 'error' && !isCut;
+    const isUnknown =
+      !isCut && [...this.links.values()].some(({ sent }) => sent && sent === running);
     const notes = [
       reason,
       isUnknown ? ` ${name.toUpperCase()} got no reply, and may have run.` : '',
@@ -125,10 +136,15 @@ export class Terminal {
   }
 
   close(): void {
-    for (const link of this.links.values()) link.close();
-    this.links.clear();
+    this.closeLinks();
     Object.assign(this, { running: null, question: null, queued: null, ahead: [] });
     Object.assign(this, { isStreaming: false, isWatching: false });
+  }
+
+  private closeLinks(except?: ServerNode): void {
+    for (const [node, link] of this.links) {
+      if (node !== except && this.links.delete(node)) link.close();
+    }
   }
 
   private dropAhead(): string {
@@ -239,10 +255,15 @@ export class Terminal {
     if (name === 'watch' || name === 'unwatch') this.isWatching = name === 'watch';
     if (STREAMING.test(name) || name === 'reset') this.isStreaming = name !== 'reset';
     if (name === 'reset') this.select(0);
+    // RESET logs out. The next command connects again, as the user of the pages.
+    if (name === 'reset') this.closeLinks();
     const results = name === 'exec' && Array.isArray(reply) ? reply : null;
     for (const [i, one] of (results === null ? [words] : (queued ?? [])).entries()) {
       const result = results === null ? reply : results[i];
       if (nameOf(one) === 'select' && result === 'OK') this.select(Number(one[1]));
+      const login = result instanceof ReplyError ? null : loginIn(one);
+      if (login !== null) this.closeLinks(this.node);
+      if (login !== null) this.listener.loggedIn(login);
       this.listener.ran(one);
     }
   }

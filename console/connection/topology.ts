@@ -2,9 +2,10 @@
 import { type InfoFields, infoFields, infoRecords } from '../../protocol/info-fields.js';
 import type { ClusterNodeInfo } from '../data/cluster-nodes.js';
 import { count, counted, short, size } from '../data/format.js';
-import { fieldsOf, listOf, type Reply, withoutErrors } from '../data/replies.js';
+import { errorIn, fieldsOf, listOf, type Reply, withoutErrors } from '../data/replies.js';
 import { textOf } from '../data/text.js';
-import type { ServerNode, Session } from './session.js';
+import { NO_ANSWER } from './channel.js';
+import { PATIENCE_MS, pause, type ServerNode, type Session } from './session.js';
 
 export interface Member {
   readonly address: string;
@@ -80,22 +81,29 @@ async function ofServer(node: ServerNode): Promise<NodeGroup[]> {
   return [{ title: 'Replication', note: `offset ${count(offset)}`, slots: [], members }];
 }
 
-/** A node that hangs must not hold up the picture of the others. */
-const PATIENCE_MS = 1500;
-
 async function ofCluster(session: Session): Promise<NodeGroup[]> {
   const nodes = await session.readMembers();
-  const late = new Promise<null>((resolve) => setTimeout(resolve, PATIENCE_MS, null));
+  const late = () => pause(PATIENCE_MS).then(() => Promise.reject(new Error(NO_ANSWER)));
+  const infos = new Map<string, InfoFields>();
+  const errors = new Map<string, Error>();
   const ask = async ({ flags, id }: ClusterNodeInfo) => {
     const node = flags.includes('fail') ? undefined : session.nodeOf(id);
-    return [id, node && (await Promise.race([infoOf(node).catch(() => null), late]))] as const;
+    try {
+      if (node !== undefined) infos.set(id, await Promise.race([infoOf(node), late()]));
+    } catch (error) {
+      errors.set(id, error as Error);
+    }
   };
-  const infos = new Map(await Promise.all(nodes.map(ask)));
+  await Promise.all(nodes.map(ask));
   const offsetOf = (id: string | null) => Number(infos.get(id ?? '')?.get('master_repl_offset'));
   const memberOf = ({ address, flags, id, primaryId }: ClusterNodeInfo): Member => {
     const info = infos.get(id);
     const lag = offsetOf(primaryId) - offsetOf(id);
-    const [state, health] = stateOf(flags, info?.get('master_link_status') === 'down');
+    const error = errors.get(id);
+    // The cluster itself notices only after its node timeout.
+    const silent = error && !errorIn(error) ? ['disconnected'] : [];
+    const hasNoLink = info?.get('master_link_status') === 'down';
+    const [state, health] = stateOf([...flags, ...silent], hasNoLink);
     return {
       address,
       role: primaryId === null ? 'primary' : 'replica',
@@ -103,7 +111,7 @@ async function ofCluster(session: Session): Promise<NodeGroup[]> {
       health,
       details: info
         ? [...loadOf(info), ...(Number.isNaN(lag) ? [] : [lagText(lag)])]
-        : ['not browsed'],
+        : ['not browsed', ...(error ? [error.message] : [])],
       node: info ? session.nodeOf(id) : undefined,
     };
   };

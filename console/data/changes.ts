@@ -2,13 +2,15 @@
  * Carries out a change, unless another client has changed what it rests on.
  *
  * The check and the requests run under WATCH. That fails at any write to the key, so on a busy key they run as a script
- * instead, which is atomic too but needs other rights.
+ * instead, which is atomic too but needs other permissions.
  */
 import { ReplyError } from '../../protocol/reply-decoder.js';
-import { type CommandWords, listOf, type Reply, withoutErrors } from './replies.js';
+import { type CommandWords, hasCode, listOf, type Reply, withoutErrors } from './replies.js';
 import { type Reading, scoreText } from './values.js';
+import { PartlyDone, type Write } from './write.js';
 
 export interface Change {
+  /** Empty for a change of the server itself. */
   readonly key: string;
   /** Several run as a transaction. */
   readonly requests: readonly CommandWords[];
@@ -19,68 +21,91 @@ export interface Change {
   readonly restoresTtl?: boolean;
 }
 
-/** A request, and the reply that it must still get. */
-export type ExpectedReply = readonly [request: CommandWords, reply: string];
+/** The data is not as a change expects it. */
+export class Conflict extends Error {
+  /** What the user may choose to do nevertheless, and the text of its button. */
+  readonly anyway: { readonly action: string; readonly change: Change } | undefined;
+
+  constructor(message: string, anyway?: Conflict['anyway']) {
+    super(message);
+    this.anyway = anyway;
+  }
+}
+
+/** A request, the reply that it must still get, and the error if that is not the guard's. */
+export type ExpectedReply = readonly [request: CommandWords, reply: string, conflict?: Conflict];
 
 /** A condition that must hold when a change is sent: expected replies, or a function that reads the data. */
-type Precondition = { readonly conflict: string } & (
+type Precondition = { readonly conflict: Conflict } & (
   | { readonly checks: readonly ExpectedReply[] }
   | { holds(): Reading<boolean> }
 );
 
-/** @throws {Error} When it is refused, or conflicts with another client's change. */
-export function* applyChange(change: Change): Reading<void> {
+/** @throws {Error} When it is rejected, or conflicts with another client's change. */
+export function* applyChange(change: Change, write: Write): Reading<void> {
   const { conflict, guard, requests } = change;
-  const replies = guard === undefined ? yield [...requests] : yield* guarded(change, guard);
-  const last = withoutErrors(replies)[requests.length - 1];
-  if (conflict !== undefined && !last) throw new Error(conflict);
+  if (requests.length === 0) return;
+  const all = yield* guard === undefined ? write.send(requests) : guarded(change, guard, write);
+  const replies = all.slice(0, requests.length);
+  const failure = replies.find((reply) => reply instanceof ReplyError);
+  if (failure && !replies.every((reply) => reply instanceof ReplyError)) {
+    throw new PartlyDone(failure.message);
+  }
+  const last = withoutErrors(all)[requests.length - 1];
+  if (conflict !== undefined && !last) throw new Conflict(conflict);
+}
+
+/** The lists of requests with which `applyChange` can make a change. The user must be allowed all requests of one. */
+export function waysOf(change: Change): CommandWords[][] {
+  const { guard, key, requests } = change;
+  if (guard === undefined) return [[...requests]];
+  const all = [...readsOf(change, guard), ...requests];
+  const scripted = 'checks' in guard ? [[['EVAL', '', 1, key], ...all]] : [];
+  return [[['WATCH', key], ['MULTI'], ['EXEC'], ...all], ...scripted];
+}
+
+function readsOf({ key, restoresTtl }: Change, guard: Precondition): CommandWords[] {
+  const checks = 'checks' in guard ? guard.checks.map(([request]) => request) : [];
+  return restoresTtl ? [...checks, ['PEXPIRETIME', key]] : checks;
 }
 
 const MAX_ATTEMPTS = 20;
 
-const isForbidden = (error: unknown) => error instanceof ReplyError && error.code === 'NOPERM';
-
-function* guarded(change: Change, guard: Precondition): Reading<Reply[]> {
+function* guarded(change: Change, guard: Precondition, write: Write): Reading<Reply[]> {
   let refusal: unknown = null;
   try {
-    const replies = yield* watched(change, guard);
+    const replies = yield* watched(change, guard, write);
     if (replies !== null) return replies;
   } catch (error) {
-    if (!isForbidden(error)) throw error;
+    // A forbidden EXEC is reported as EXECABORT.
+    if (!hasCode(error, 'NOPERM', 'EXECABORT')) throw error;
     refusal = error;
   }
-  if (!('checks' in guard)) throw refusal ?? new Error(guard.conflict);
-  const [scripted = null] = yield [scriptOf(change, guard.checks)];
-  if (scripted === null) throw new Error(guard.conflict);
-  if (!isForbidden(scripted)) return listOf(withoutErrors([scripted])[0]);
+  if (!('checks' in guard)) throw refusal ?? guard.conflict;
+  const [scripted = null] = yield* write.send([scriptOf(change, guard.checks)]);
+  if (typeof scripted === 'number') throw guard.checks[scripted]?.[2] ?? guard.conflict;
+  if (!hasCode(scripted, 'NOPERM')) return listOf(withoutErrors([scripted])[0]);
   if (refusal !== null) throw refusal;
   for (let attempt = 1; attempt < MAX_ATTEMPTS; attempt++) {
-    const replies = yield* watched(change, guard);
+    const replies = yield* watched(change, guard, write);
     if (replies !== null) return replies;
   }
   throw new Error('The key changes all the time, so nothing was saved. A user with EVAL can.');
 }
 
 /** Returns null if the key was written to between the check and the requests. */
-function* watched(
-  { key, requests, restoresTtl }: Change,
-  guard: Precondition,
-): Reading<Reply[] | null> {
-  const checks = 'checks' in guard ? guard.checks : [];
-  const expiry = restoresTtl ? [['PEXPIRETIME', key]] : [];
-  const replies = withoutErrors(
-    yield [['UNWATCH'], ['WATCH', key], ...checks.map(([request]) => request), ...expiry],
-  );
-  const holds =
-    'holds' in guard
-      ? yield* guard.holds()
-      : checks.every(([, reply], i) => isSame(replies[2 + i], reply));
-  if (!holds) throw new Error(guard.conflict);
+function* watched(change: Change, guard: Precondition, write: Write): Reading<Reply[] | null> {
+  const { key, requests, restoresTtl } = change;
+  const [, ...replies] = withoutErrors(yield [['WATCH', key], ...readsOf(change, guard)]);
+  if ('holds' in guard && !(yield* guard.holds())) throw guard.conflict;
+  for (const [i, [, reply, conflict]] of ('checks' in guard ? guard.checks : []).entries()) {
+    if (!isSame(replies[i], reply)) throw conflict ?? guard.conflict;
+  }
   const expiresAt = restoresTtl ? Number(replies.at(-1)) : -1;
   const restore = expiresAt < 0 ? [] : [['PEXPIREAT', key, expiresAt]];
-  // On its own: if MULTI is refused, the requests must not run without it.
+  // On its own: if MULTI is rejected, the requests must not run without it.
   withoutErrors(yield [['MULTI']]);
-  const results = withoutErrors(yield [...requests, ...restore, ['EXEC']]).at(-1);
+  const results = withoutErrors(yield* write.send([...requests, ...restore, ['EXEC']])).at(-1);
   return Array.isArray(results) ? results : null;
 }
 
@@ -89,7 +114,10 @@ function isSame(reply: Reply | undefined, expected: string): boolean {
   return value !== null && (typeof value === 'number' ? scoreText(value) : value) === expected;
 }
 
-/** ARGV has whether to restore the TTL, the number of checks, their replies, and then checks and requests after their lengths. */
+/**
+ * ARGV has whether to restore the TTL, the number of checks, their replies, and then checks and requests after their
+ * lengths. Returns the index of a check that fails, or the replies up to the first error.
+ */
 const SCRIPT = `
 local checks, requests = tonumber(ARGV[2]), {}
 local at = 3 + checks
@@ -102,11 +130,15 @@ for i = 1, checks do
   local now, expected = redis.call(unpack(requests[i])), ARGV[2 + i]
   while type(now) == 'table' do now = now.ok or now[1] end
   if type(now) == 'number' or requests[i][1] == 'ZSCORE' then now, expected = tonumber(now), tonumber(expected) end
-  if not now or now ~= expected then return false end
+  if not now or now ~= expected then return i - 1 end
 end
 local expiry, replies = ARGV[1] == '1' and redis.call('PEXPIRETIME', KEYS[1]) or -1, {}
 if expiry >= 0 and not redis.acl_check_cmd('PEXPIREAT', KEYS[1], 0) then return redis.error_reply('NOPERM PEXPIREAT') end
-for i = checks + 1, #requests do replies[i - checks] = redis.call(unpack(requests[i])) end
+for i = checks + 1, #requests do
+  local reply = redis.pcall(unpack(requests[i]))
+  replies[i - checks] = reply
+  if type(reply) == 'table' and reply.err then break end
+end
 if expiry >= 0 then redis.call('PEXPIREAT', KEYS[1], string.format('%.0f', expiry)) end
 return replies`;
 

@@ -1,5 +1,5 @@
 /** What each type of value is called, and the requests that change it. */
-import type { Change } from './changes.js';
+import { type Change, Conflict, type ExpectedReply } from './changes.js';
 import { memberChanges } from './json-edits.js';
 import type { CommandWords } from './replies.js';
 import { textOf, wordsOf } from './text.js';
@@ -56,7 +56,7 @@ const guarded = (
   conflict = CHANGED,
 ): Change => ({
   ...change,
-  guard: { checks: [[request, reply]], conflict },
+  guard: { checks: [[request, reply]], conflict: new Conflict(conflict) },
 });
 
 const STRING: EditableKind = {
@@ -117,9 +117,20 @@ const SET: EditableKind = {
   add: (key, inputs) => ({ ...one(key, 'SADD', key, ...inputs), conflict: 'That member exists.' }),
   editedCell: 0,
   edit(key, { cells: [old = ''] }, text) {
+    if (text === old) return { key, requests: [] };
     // Added first: a set that is empty for a moment loses its time to live.
-    const requests = [['SADD', key, text], ...(text === old ? [] : [['SREM', key, old]])];
-    return guarded({ key, requests }, ['SISMEMBER', key, old], '1');
+    const requests = [
+      ['SADD', key, text],
+      ['SREM', key, old],
+    ];
+    const isMember: ExpectedReply = [['SISMEMBER', key, old], '1'];
+    const change = guarded({ key, requests }, isMember[0], isMember[1]);
+    const exists = new Conflict('That member exists. Merging the two leaves one member fewer.', {
+      action: 'Merge',
+      change,
+    });
+    const checks: ExpectedReply[] = [isMember, [['SISMEMBER', key, text], '0', exists]];
+    return { key, requests, guard: { checks, conflict: new Conflict(CHANGED) } };
   },
   remove: (key, { cells }) => one(key, 'SREM', key, ...cells),
 };
@@ -182,7 +193,8 @@ const DOCUMENT: EditableKind = {
   add: (key, inputs) => one(key, 'JSON.SET', key, '$', ...inputs),
   edit(key, { cells: [old = ''] }, text) {
     const { checks, requests } = memberChanges(key, old, text) ?? {};
-    if (checks && requests) return { key, requests, guard: { checks, conflict: CHANGED } };
+    if (checks && requests)
+      return { key, requests, guard: { checks, conflict: new Conflict(CHANGED) } };
     const whole = guarded(one(key, 'JSON.SET', key, '$', text), ['JSON.GET', key], old);
     return { ...whole, restoresTtl: true };
   },
@@ -240,9 +252,13 @@ export function addElement(key: string, type: string, inputs: readonly string[])
 
 /** @param shown - What the key must still be. */
 export function deleteKey(key: string, shown?: Shown): Change {
-  const conflict = 'Somebody else has changed this key meanwhile, so it was not deleted.';
-  const guard = shown && { conflict, holds: () => isUnchanged(key, shown) };
-  return { ...one(key, 'UNLINK', key), ...(guard && { guard }) };
+  const change = one(key, 'UNLINK', key);
+  if (shown === undefined) return change;
+  const conflict = new Conflict(
+    'Somebody else has changed this key meanwhile, so it was not deleted.',
+    { action: 'Delete anyway', change },
+  );
+  return { ...change, guard: { conflict, holds: () => isUnchanged(key, shown) } };
 }
 
 export function renameKey(key: string, name: string): Change {

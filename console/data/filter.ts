@@ -1,6 +1,13 @@
 /** What a filter's text matches among the names of keys, fields or members. */
 import { globMatch } from '../../protocol/bytes/glob.js';
-import { arrayOfBytes, bytesOfText, literalGlob, runsWithEdges, unescaped } from './text.js';
+import {
+  arrayOfBytes,
+  bytesOfText,
+  literalGlob,
+  runsWithEdges,
+  textOf,
+  unescaped,
+} from './text.js';
 
 export interface ScanFilter {
   /** For MATCH. It may let more through than `test`. */
@@ -30,6 +37,17 @@ export function globOf(text: string): string {
   return bytesOfText(text).replace(/\\(?:x[\da-f]{2}|.)/gi, (escaped) =>
     escaped.length === 4 ? literalGlob(unescaped(escaped)) : escaped,
   );
+}
+
+/**
+ * The pattern that a deletion starts with, as it would be typed. A filter finds all that its text may mean, but a
+ * deletion takes the narrowest meaning: that very key, or the keys that start with the text.
+ *
+ * @param exact - The key whose whole name is the text.
+ */
+export function narrowestPattern(text: string, exact: string | undefined): string {
+  if (exact !== undefined && !text.endsWith(':')) return textOf(literalGlob(exact));
+  return text === '' || /[*?]/.test(text) ? text : `${textOf(literalGlob(unescaped(text)))}*`;
 }
 
 /**

@@ -36,6 +36,8 @@ export const size = (bytes: number) =>
 export const micros = (usec: number) => scaled(usec, 1000, [' µs', ' ms', ' s']);
 export const percent = (share: number) => scaled(Math.round(share * 1000) / 10, 1, [' %']);
 
+export const timeOfDay = (ms: number) => new Date(ms).toLocaleTimeString('en-GB');
+
 const MAX_ROUNDED_LABEL = 12;
 
 /** The labels of an axis. If `format` makes two of them equal, or one very long, all are plain numbers. */

@@ -36,12 +36,15 @@ interface Hit {
 
 export interface SearchResults {
   readonly total: number;
+  /** The index of the first hit, and the number of hits on a full page. */
+  readonly first: number;
+  readonly pageSize: number;
   readonly hits: readonly Hit[];
   /** The reply of FT.EXPLAIN, or its error. */
   readonly explanation: string;
 }
 
-export const PAGE_HITS = 20;
+const PAGE_HITS = 20;
 
 export function* readIndexNames(): Reading<string[]> {
   return stringsOf(withoutErrors(yield [['FT._LIST']])[0]).sort();
@@ -93,33 +96,59 @@ function fieldOf(reply: Reply): IndexField {
   };
 }
 
-export const hasLimit = (options: readonly string[]) => options.some((one) => /^limit$/i.test(one));
+/** Options with arguments that may look like options, and how many they have. */
+const ARGUMENTS = new Map([
+  ['SORTBY', 1],
+  ['TAGS', 2],
+  ['FILTER', 3],
+  ['GEOFILTER', 5],
+]);
+/** Their first argument is the number of the others. */
+const COUNTED = /^(RETURN|PARAMS|INKEYS|INFIELDS|FIELDS)$/;
 
-/** @param first - The number of the first hit, unless the options have a LIMIT. */
+/** The position of each option, by its name in upper case. */
+function positionsIn(options: readonly string[]): Map<string, number> {
+  const positions = new Map<string, number>();
+  for (let at = 0; at < options.length; at++) {
+    const name = `${options[at]}`.toUpperCase();
+    positions.set(name, at);
+    at += COUNTED.test(name) ? 1 + Math.abs(Number(options[at + 1])) : (ARGUMENTS.get(name) ?? 0);
+  }
+  return positions;
+}
+
+/** @param from - The index of the first hit. Default: that of a LIMIT in the options, which also sets the page size. */
 export function* runQuery(
   index: string,
   query: string,
   options: readonly string[],
-  first: number,
+  from?: number,
 ): Reading<SearchResults> {
-  const limit = hasLimit(options) ? [] : ['LIMIT', first, PAGE_HITS];
+  const positions = positionsIn(options);
+  if (positions.has('WITHCURSOR')) throw new Error('Use the command line for WITHCURSOR.');
+  const at = positions.get('LIMIT');
+  const [offset = 0, pageSize = PAGE_HITS] =
+    at === undefined ? [] : options.slice(at + 1, at + 3).map(Number);
+  const first = from ?? offset;
+  // The last LIMIT counts.
   const [found = null, explanation] = yield [
-    ['FT.SEARCH', index, query, ...options, ...limit],
+    ['FT.SEARCH', index, query, ...options, 'LIMIT', first, pageSize],
     ['FT.EXPLAIN', index, query, ...options],
   ];
   const reply = listOf(withoutErrors([found])[0]);
-  const hits = typeof reply[0] === 'number' ? hitsOfList(reply, options) : hitsOfMap(reply);
-  return { ...hits, explanation: `${explanation}`.trimEnd() };
+  const extras = ['score', 'sortkey'].filter((name) => positions.has(`WITH${name.toUpperCase()}S`));
+  const hits = typeof reply[0] === 'number' ? hitsOfList(reply, extras) : hitsOfMap(reply);
+  return { ...hits, first, pageSize, explanation: `${explanation}`.trimEnd() };
 }
 
-function hitsOfList([total, ...rest]: Reply[], options: readonly string[]) {
-  const hasSortKeys = options.some((one) => /^withsortkeys$/i.test(one));
+/** Each hit is its key, the extras, and an array with its content, unless the query asks for none. */
+function hitsOfList([total, ...rest]: Reply[], extras: readonly string[]) {
   const hits: Hit[] = [];
   for (let at = 0; at < rest.length; ) {
     const key = `${rest[at++]}`;
-    const sortKey: [string, string][] = hasSortKeys ? [['(sortkey)', `${rest[at++]}`]] : [];
+    const fields = extras.map((name) => [`(${name})`, `${rest[at++]}`] as const);
     const content = typeof rest[at] === 'object' ? stringsOf(rest[at++]) : [];
-    hits.push({ key, fields: [...sortKey, ...pairsOf(content)] });
+    hits.push({ key, fields: [...fields, ...pairsOf(content)] });
   }
   return { total: Number(total), hits };
 }

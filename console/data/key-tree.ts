@@ -28,7 +28,12 @@ export class Folder {
     this.prefix = prefix;
   }
 
-  get anyKey(): string | undefined {
+  /** A key of each subfolder, and then its own. */
+  get samples(): string[] {
+    return [...[...this.folders.values()].flatMap(({ anyKey }) => anyKey ?? []), ...this.keys];
+  }
+
+  private get anyKey(): string | undefined {
     return this.keys[0] ?? this.folders.values().next().value?.anyKey;
   }
 

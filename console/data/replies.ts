@@ -36,9 +36,19 @@ export function withoutErrors(replies: Reply[]): Reply[] {
   return replies;
 }
 
-export function isRedirect(reply: unknown): reply is ReplyError {
-  return reply instanceof ReplyError && (reply.code === 'MOVED' || reply.code === 'ASK');
+export function hasCode(error: unknown, ...codes: string[]): error is ReplyError {
+  return error instanceof ReplyError && codes.includes(error.code);
 }
+
+export function isRedirect(reply: unknown): reply is ReplyError {
+  return hasCode(reply, 'MOVED', 'ASK');
+}
+
+export const errorIn = (reply: unknown): ReplyError | undefined =>
+  reply instanceof ReplyError ? reply : undefined;
+
+export const isUnknownCommand = (reply: unknown): boolean =>
+  /^ERR unknown (sub)?command/.test(errorIn(reply)?.message ?? '');
 
 export function encodeRequest(request: CommandWords): string {
   const words = request.map(String).map((word) => `$${word.length}\r\n${word}\r\n`);

@@ -1,115 +1,160 @@
 /**
- * Finds out which changes the server would accept from this user, on this node.
+ * Finds out which changes the server would accept from this user, by probing the requests that each one sends.
  *
- * ACL DRYRUN is for administrators. But any user can queue requests after MULTI, where they are checked, and discard them.
+ * ACL DRYRUN is for administrators. But requests are also checked when they are queued after MULTI, and can then be
+ * discarded. For a user without MULTI, a script asks. Without both, each request is sent in a form that does nothing.
  */
-import { ReplyError } from '../../protocol/reply-decoder.js';
-import { deleteKey, expireKey, isEditable, KINDS, renameKey } from './edits.js';
-import { type CommandWords, isRedirect, type Reply, withoutErrors } from './replies.js';
-import type { Reading } from './values.js';
+import { type Change, waysOf } from './changes.js';
+import {
+  addElement,
+  createKey,
+  deleteKey,
+  type EditableKind,
+  expireKey,
+  isEditable,
+  KINDS,
+  renameKey,
+} from './edits.js';
+import {
+  type CommandWords,
+  errorIn,
+  hasCode,
+  isRedirect,
+  isUnknownCommand,
+  type Reply,
+  withoutErrors,
+} from './replies.js';
+import { REDIS_TYPES, type Reading, type Shown } from './values.js';
 
-type Action = 'add' | 'edit' | 'remove' | 'expire' | 'rename' | 'delete';
+/** `delete` checks the key first, and `unlink` does not. */
+type Action = 'add' | 'edit' | 'remove' | 'expire' | 'rename' | 'delete' | 'unlink';
 export type AllowedActions = ReadonlySet<Action>;
 
 const ROW = { cells: ['0', '0', '0'] };
+const inputsOf = (kind: EditableKind) => kind.inputs.map(() => '0 0');
 
-const isRefusal = (reply: Reply | undefined): reply is ReplyError =>
-  reply instanceof ReplyError && (reply.code === 'NOPERM' || reply.code === 'READONLY');
+export function changesOfKey(
+  key: string,
+  type: string,
+): Partial<Record<Action, Change | undefined>> {
+  const shown = KINDS.get(type);
+  const kind = isEditable(shown) ? shown : undefined;
+  return {
+    add: kind && addElement(key, type, inputsOf(kind)),
+    edit: kind?.edit?.(key, ROW, '1'),
+    remove: kind?.remove?.(key, ROW),
+    expire: expireKey(key, '1', -1),
+    rename: renameKey(key, key),
+    delete: deleteKey(key, {} as Shown),
+    unlink: deleteKey(key),
+  };
+}
 
+/** `unlink`, and the creation of each type by its name. */
+export function changesOfDatabase(key: string): Record<string, Change> {
+  const creations = [...KINDS].flatMap(([type, kind]) =>
+    isEditable(kind) && !REDIS_TYPES.has(type)
+      ? [[type, createKey(key, kind, inputsOf(kind))]]
+      : [],
+  );
+  return { unlink: deleteKey(key), ...Object.fromEntries(creations) };
+}
+
+const ASKING_SCRIPT = `
+local isKnown, isAllowed = pcall(redis.acl_check_cmd, unpack(ARGV))
+return isKnown and isAllowed and 1 or 0`;
+
+const ABSENT = `\0console probe ${Date.now()}`;
+
+/** The requests of the changes without a guard, with arguments that are invalid or name nothing. ACL is checked first. */
+function inertFormOf([name = '', key = '', ...rest]: CommandWords): CommandWords | undefined {
+  return {
+    SET: [name, key, '', 'NX', 'XX'],
+    RENAMENX: [name, key, key],
+    UNLINK: [name, key + ABSENT],
+    SREM: [name, key, ABSENT],
+    XDEL: [name, key, ABSENT],
+    'TS.DEL': [name, key, ABSENT, ABSENT],
+    CLIENT: [name, key, 'ID', ABSENT],
+    CONFIG: [name, key, rest[0] ?? '', ABSENT],
+  }[name];
+}
+
+const isAccepted = (reply: Reply | undefined) =>
+  !hasCode(reply, 'NOPERM', 'READONLY') && !isUnknownCommand(reply);
+
+const CONTROLS = /^(WATCH|MULTI|EXEC)$/;
+
+/** For one user on one node. */
 export class RightsReader {
   /** Commands that the user may not run on any key. They are not tried again, as each denial counts in ACL LOG. */
   private readonly forbidden = new Set<unknown>();
-  private hasWritableKey = false;
 
-  *ofKey(key: string, type: string): Reading<AllowedActions> {
-    const shown = KINDS.get(type);
-    const kind = isEditable(shown) ? shown : undefined;
-    const changes = {
-      add: kind?.add(
-        key,
-        kind.inputs.map(() => '0 0'),
-      ),
-      edit: kind?.edit?.(key, ROW, '1'),
-      remove: kind?.remove?.(key, ROW),
-      expire: expireKey(key, '1', -1),
-      rename: renameKey(key, key),
-      delete: deleteKey(key),
-    };
-    const probes = Object.entries(changes).flatMap(([action, change]) =>
-      (change?.requests ?? []).map((request) => ({ action: action as Action, request })),
+  /** Returns the names of the allowed changes. */
+  *allowed<Name extends string>(
+    changes: Partial<Record<Name, Change | undefined>>,
+  ): Reading<Set<Name>> {
+    const entries = Object.entries(changes) as [Name, Change | undefined][];
+    const ways = entries.flatMap(([name, change]) =>
+      (change ? waysOf(change) : []).map((requests) => ({ name, requests })),
     );
-    const allowed = yield* this.allowed(
-      key,
-      probes.map(({ request }) => request),
-    );
-    const rights = new Set(probes.map(({ action }) => action));
-    for (const [i, { action }] of probes.entries()) if (!allowed[i]) rights.delete(action);
-    this.hasWritableKey ||= rights.size > 0;
-    return rights;
+    const all = ways.flatMap(({ requests }) => requests);
+    const probes = [...new Map(all.map((request) => [`${request}`, request])).values()];
+    const accepted = new Set((yield* this.accepted(probes)).map(String));
+    const open = ways.filter(({ requests }) => requests.every((one) => accepted.has(`${one}`)));
+    return new Set(open.map(({ name }) => name));
   }
 
-  /**
-   * Whether the user may create (`add`) or delete any keys at all. One who may read `sample` but not change it counts as
-   * a reader, until a key turns out to be writable.
-   */
-  *ofDatabase(sample: string): Reading<AllowedActions> {
-    // Few servers have time series, and an unknown command would pass for an allowed one.
-    const kinds = [...new Set(KINDS.values())]
-      .filter(isEditable)
-      .filter(({ label }) => label !== 'series');
-    const adds = kinds.flatMap(
-      (kind) =>
-        kind.add(
-          sample,
-          kind.inputs.map(() => '0 0'),
-        ).requests,
+  private *accepted(probes: readonly CommandWords[]): Reading<CommandWords[]> {
+    const watches = probes.filter(([name]) => name === 'WATCH');
+    const others = probes.filter(
+      ([name]) => !CONTROLS.test(`${name}`) && !this.forbidden.has(name),
     );
-    const probes = [['TYPE', sample], ...deleteKey(sample).requests, ...adds];
-    const [isReadable, ...allowed] = yield* this.allowed(sample, probes);
-    this.hasWritableKey ||= allowed.includes(true);
-    const isOpen = !isReadable || this.hasWritableKey;
-    const [mayDelete, ...mayAdd] = allowed.map(
-      (one, i) => one || (isOpen && !this.forbidden.has(probes[i + 1]?.[0])),
-    );
-    const rights = new Set<Action>(mayDelete ? ['delete'] : []);
-    return mayAdd.includes(true) ? rights.add('add') : rights;
-  }
-
-  private *allowed(key: string, probes: readonly CommandWords[]): Reading<boolean[]> {
-    const open = probes.filter(([name]) => !this.forbidden.has(name));
-    if (open.length === 0) return probes.map(() => false);
+    // Whichever of these is rejected, the connection is outside a transaction afterwards.
+    const controls = [['MULTI'], ['DISCARD'], ...watches, ['MULTI'], ['EXEC']];
+    const passed = this.forbidden.has('MULTI') ? [] : yield* this.attempt(controls);
+    if (passed[0] !== controls[0] || passed[1] !== controls[1]) {
+      return yield* this.acceptedWithoutMulti(probes);
+    }
     // On its own: the probes must never be sent without it.
-    const [multi] = this.forbidden.has('MULTI') ? [] : yield [['MULTI']];
-    if (multi !== 'OK') return yield* this.allowedWithoutMulti(key, probes, multi);
-    const replies = yield [...open, ['DISCARD']];
-    withoutErrors(replies.filter(isRedirect));
-    for (const [i, [name]] of open.entries()) this.note(name, replies[i]);
-    return probes.map((probe) => {
-      const reply = replies[open.indexOf(probe)];
-      return reply !== undefined && !isRefusal(reply) && !this.forbidden.has(probe[0]);
+    withoutErrors(yield [['MULTI']]);
+    return [...passed, ...(yield* this.attempt([...others, ['DISCARD']]))];
+  }
+
+  private *acceptedWithoutMulti(probes: readonly CommandWords[]): Reading<CommandWords[]> {
+    const key = probes.find(([name]) => name === 'UNLINK')?.[1];
+    const set =
+      key === undefined || this.forbidden.has('SET') ? [] : [['SET', key, '', 'NX', 'XX']];
+    // Only a real request shows whether the node is a read-only replica, or has the key's slot.
+    const replies: Reply[] = yield set;
+    this.note('SET', replies[0]);
+    if (hasCode(replies[0], 'READONLY')) return [];
+    if (!this.forbidden.has('EVAL') && (yield* this.attempt([['EVAL', '', 0]])).length > 0) {
+      const answers = yield probes.map((probe) => ['EVAL', ASKING_SCRIPT, 0, ...probe]);
+      return probes.filter((_, i) => withoutErrors(answers)[i] === 1);
+    }
+    const open = probes.filter((probe) => inertFormOf(probe) && !this.forbidden.has(probe[0]));
+    const answers = yield open.map((probe) => inertFormOf(probe) as CommandWords);
+    return open.filter(([name], i) => {
+      // UNLINK is asked about another key, which may be in another slot.
+      if (name !== 'UNLINK' || !isRedirect(answers[i])) this.note(name, answers[i]);
+      return isAccepted(answers[i]);
     });
   }
 
-  /** A SET with a wrong option stands for all writes: ACL is checked before the options. */
-  private *allowedWithoutMulti(
-    key: string,
-    probes: readonly CommandWords[],
-    multi: Reply | undefined,
-  ) {
-    this.note('MULTI', multi);
-    const replies: Reply[] = this.forbidden.has('SET') ? [] : yield [['SET', key, '', 'NX', 'XX']];
-    withoutErrors(replies.filter(isRedirect));
-    this.note('SET', replies[0]);
-    const writes = probes.filter(([name]) => name !== 'TYPE');
-    if (this.forbidden.has('SET')) for (const [name] of writes) this.forbidden.add(name);
-    const mayWrite = replies.length > 0 && !isRefusal(replies[0]);
-    const [type]: Reply[] =
-      mayWrite || writes.length === probes.length ? [] : yield [['TYPE', key]];
-    return probes.map(([name]) => (name === 'TYPE' ? !isRefusal(type) : mayWrite));
+  /** Returns the requests that were accepted. */
+  private *attempt(requests: CommandWords[]): Reading<CommandWords[]> {
+    const replies = yield requests;
+    return requests.filter(([name], i) => {
+      this.note(name, replies[i]);
+      return isAccepted(replies[i]) && !hasCode(replies[i], 'EXECABORT');
+    });
   }
 
+  /** @throws {ReplyError} A redirect. */
   private note(name: unknown, reply: Reply | undefined): void {
-    const message = reply instanceof ReplyError ? reply.message : '';
-    if (/^(NOPERM .* to run the|ERR unknown command)/.test(message)) this.forbidden.add(name);
+    if (isRedirect(reply)) throw reply;
+    const isDenied = /^NOPERM .* to run the/.test(errorIn(reply)?.message ?? '');
+    if (isDenied || isUnknownCommand(reply)) this.forbidden.add(name);
   }
 }

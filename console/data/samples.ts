@@ -59,6 +59,11 @@ export class Samples {
     return this.recent.at(-1)?.info ?? null;
   }
 
+  /** The time of `info`. */
+  get atMs(): number | undefined {
+    return this.recent.at(-1)?.atMs;
+  }
+
   /** @param histograms - The reply of LATENCY HISTOGRAM, which may be an error. */
   add(atMs: number, info: InfoFields, histograms: Reply | undefined): void {
     const sample = { atMs, info, commands: commandsOf(info, histograms) };

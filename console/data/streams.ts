@@ -42,20 +42,20 @@ export function* readGroups(key: string): Reading<GroupInfo[]> {
   return groupsOf(withoutErrors(yield [['XINFO', 'GROUPS', key]])[0]);
 }
 
-/** The consumers of a group, and its `count` oldest pending entries: of all, or of `consumer`. */
+/** The consumers of a group, and its `count` oldest pending entries: those of `chosen` if it exists, otherwise all. */
 export function* readGroup(
   key: string,
   group: string,
   count: number,
-  consumer: string | null,
-): Reading<{ consumers: ConsumerInfo[]; pending: PendingEntryInfo[] }> {
-  const [consumers, pending] = withoutErrors(
-    yield [
-      ['XINFO', 'CONSUMERS', key, group],
-      ['XPENDING', key, group, '-', '+', count, ...(consumer === null ? [] : [consumer])],
-    ],
+  chosen: string | null,
+): Reading<{ consumer: string | null; consumers: ConsumerInfo[]; pending: PendingEntryInfo[] }> {
+  const [consumers] = withoutErrors(yield [['XINFO', 'CONSUMERS', key, group]]);
+  const consumer = mapsOf(consumers).some(({ name }) => name === chosen) ? chosen : null;
+  const [pending] = withoutErrors(
+    yield [['XPENDING', key, group, '-', '+', count, ...(consumer === null ? [] : [consumer])]],
   );
   return {
+    consumer,
     consumers: mapsOf(consumers).map((one) => ({
       name: `${one.name}`,
       pending: Number(one.pending),

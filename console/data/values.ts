@@ -8,6 +8,7 @@ import { ALL, type ScanFilter } from './filter.js';
 import { count as countText } from './format.js';
 import {
   type CommandWords,
+  errorIn,
   fieldsOf,
   listOf,
   pairsOf,
@@ -47,6 +48,8 @@ export interface Value {
   readonly notes: readonly (readonly [name: string, value: string])[];
   /** The course of a time series, for a chart. */
   readonly points?: readonly { readonly atMs: number; readonly value: number }[];
+  /** Says which part could not be read, and why. */
+  readonly gap?: string;
   /** Where the next page begins; null after the last. */
   readonly next: string | null;
 }
@@ -85,6 +88,11 @@ const EMPTY: Value = { length: 0, text: null, rows: [], notes: [], next: null };
 
 function* ask(...requests: CommandWords[]): Reading<Reply[]> {
   return requests.length === 0 ? [] : withoutErrors(yield requests);
+}
+
+function gapOf(part: string, reply: Reply | undefined): Pick<Value, 'gap'> {
+  const error = errorIn(reply);
+  return error ? { gap: `${part} are not shown: ${error.message}` } : {};
 }
 
 /** The default of 5 samples often misses the one large field of a hash. */
@@ -213,7 +221,7 @@ function* readHash(key: string, cursor: string, filter: ScanFilter): Reading<Par
     ttlMs: Number(listOf(ttls)[i] ?? -1),
     hiddenBytes: valueOfField.has(field) ? 0 : (sizes[i] ?? 0),
   }));
-  return { length: Number(length), rows, next };
+  return { length: Number(length), rows, next, ...gapOf('The TTLs of fields', ttls) };
 }
 
 function* readList(key: string, cursor: string): Reading<Partial<Value>> {
@@ -265,7 +273,7 @@ function* readStream(key: string, cursor: string): Reading<Partial<Value>> {
       return [`Group ${name}`, state] as const;
     });
   const next = rows[count]?.cells[0] ?? null;
-  return { length, rows: rows.slice(0, count), notes, next };
+  return { length, rows: rows.slice(0, count), notes, next, ...gapOf('Consumer groups', groups) };
 }
 
 function* readJson(key: string): Reading<Partial<Value>> {

@@ -1,26 +1,31 @@
 /** The console of a running server: sign-in, and then its pages. */
+import { Fragment } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { Badge, Tabs } from '../components/basics.js';
+import { Tabs } from '../components/basics.js';
 import { CommandLine } from '../components/command-line.js';
 import { TopBar } from '../components/frame.js';
-import { linkTo, useLoad, useRoute } from '../components/hooks.js';
+import { linkTo, useRedraw, useRoute } from '../components/hooks.js';
 import { Icon } from '../components/icons.js';
+import { Tray, TrayContext, TrayView } from '../components/outcomes.js';
 import type { ConsoleLogin } from '../connection/channel.js';
-import { hasCode } from '../connection/connection.js';
 import { LiveKeys } from '../connection/live-keys.js';
 import { type ServerNode, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
+import { hasCode } from '../data/replies.js';
 import { textOf } from '../data/text.js';
 import { ActivityPage } from './activity/activity-page.js';
 import { KeysPage } from './keys/keys-page.js';
 import { Nodes } from './nodes.js';
-import { Overview, warningsOf } from './overview.js';
+import { Overview } from './overview.js';
 import { SearchPage } from './search/search-page.js';
+import { State, usePolling } from './server-state.js';
 import { SignIn } from './sign-in.js';
 import { useTerminal } from './use-terminal.js';
 
 export function Console({ origins, store }: { origins: readonly string[]; store: TabStore }) {
   const [state, setState] = useState<{ session?: Session; error?: Error | undefined } | null>(null);
+  const redraw = useRedraw();
+  const tray = useMemo(() => new Tray(redraw), []);
   const signIn = (login: ConsoleLogin | null) =>
     Session.open(origins, login).then(
       (session) => {
@@ -36,12 +41,20 @@ export function Console({ origins, store }: { origins: readonly string[]; store:
   useEffect(() => void signIn(store.kept.login ?? null), []);
   useEffect(() => () => state?.session?.close(), [state?.session]);
   if (state === null) return <TopBar />;
-  if (state.session === undefined) return <SignIn error={state.error} onSubmit={signIn} />;
   const signOut = (error?: Error) => {
     store.replace({});
     setState({ error });
   };
-  return <Pages session={state.session} store={store} onSignOut={signOut} />;
+  return (
+    <TrayContext.Provider value={tray}>
+      {state.session ? (
+        <Pages session={state.session} store={store} writes={tray.endings} onSignOut={signOut} />
+      ) : (
+        <SignIn error={state.error} onSubmit={signIn} />
+      )}
+      {tray.entries.size > 0 && <TrayView tray={tray} />}
+    </TrayContext.Provider>
+  );
 }
 
 const PAGES = {
@@ -53,22 +66,33 @@ const PAGES = {
 };
 const OF_SENTINEL = { overview: 'Overview', nodes: 'Nodes' };
 
-function Pages(props: { session: Session; store: TabStore; onSignOut(error?: Error): void }) {
-  const { onSignOut, session, store } = props;
+interface PagesProps {
+  readonly session: Session;
+  readonly store: TabStore;
+  /** Counts the writes that have ended after their dialog. */
+  readonly writes: number;
+  readonly onSignOut: (error?: Error) => void;
+}
+
+function Pages({ onSignOut, session, store, writes }: PagesProps) {
   const [wanted, ...route] = useRoute();
-  const { revision, terminal } = useTerminal(session, store);
+  const [logins, setLogins] = useState(0);
+  const { revision: commands, terminal } = useTerminal(session, store, (login) => {
+    store.update({ login });
+    session.switchTo(login);
+    setLogins((old) => old + 1);
+  });
+  const revision = commands + writes;
   const { db, node } = terminal;
   const setNode = (other: ServerNode) => terminal.moveTo(terminal.db, other);
   // For a moment after SELECT, the address is still that of the old database.
   const place = { db, revision, selected: Number(route[0]) === db ? route[1] : undefined };
   const keys = useMemo(() => new LiveKeys(session), [session]);
-  const { error } = usePolling(node);
+  const error = usePolling(session, node, ({ message }) =>
+    onSignOut(new Error(`The server no longer accepts this login. ${message}`)),
+  );
   const tabs = session.mode === 'sentinel' ? OF_SENTINEL : PAGES;
   const page = Object.keys(tabs).find((id) => id === wanted) ?? 'overview';
-  useEffect(() => {
-    // The password was changed. Further attempts would only fill ACL LOG.
-    if (node === session.home && hasCode(error, 'WRONGPASS', 'NOAUTH')) onSignOut(error);
-  }, [error]);
   useEffect(() => {
     document.title = `${PAGES[page as keyof typeof PAGES]} · ${location.host} · valkey-ts`;
   }, [page]);
@@ -91,40 +115,17 @@ function Pages(props: { session: Session; store: TabStore; onSignOut(error?: Err
           <span>{textOf(session.user)}</span>
         </button>
       </TopBar>
-      {page === 'overview' && <Overview key={node.origin} samples={node.samples} error={error} />}
-      {page === 'keys' && <KeysPage {...place} source={keys} />}
-      {page === 'search' && (
-        <SearchPage {...place} node={node} keys={keys} isCluster={session.mode === 'cluster'} />
-      )}
-      {page === 'activity' && <ActivityPage route={route} node={node} keys={keys} />}
-      {page === 'nodes' && <Nodes session={session} onSelect={showNode} />}
+      <Fragment key={logins}>
+        {page === 'overview' && <Overview key={node.origin} node={node} error={error} />}
+        {page === 'keys' && <KeysPage {...place} source={keys} />}
+        {page === 'search' && (
+          <SearchPage {...place} node={node} keys={keys} isCluster={session.mode === 'cluster'} />
+        )}
+        {page === 'activity' && <ActivityPage route={route} node={node} keys={keys} />}
+        {page === 'nodes' && <Nodes session={session} onSelect={showNode} />}
+      </Fragment>
       <CommandLine session={session} terminal={terminal} store={store} />
     </>
-  );
-}
-
-/** For a user who may not run INFO, only the connection is watched. */
-function usePolling(node: ServerNode) {
-  const { error } = useLoad(() => node.poll(), [node], 1000);
-  const isDenied = hasCode(error, 'NOPERM');
-  const connection = useLoad(
-    () => node.main.batch([]),
-    [node, isDenied],
-    isDenied ? 1000 : undefined,
-  );
-  return { error: (isDenied ? connection.error : undefined) ?? error };
-}
-
-function State({ error, node: { samples } }: { error: Error | undefined; node: ServerNode }) {
-  if (hasCode(error, 'NOPERM')) return <Badge tone="good">connected</Badge>;
-  if (hasCode(error, 'BUSY')) return <Badge tone="warn">busy</Badge>;
-  if (error !== undefined) return <Badge tone="bad">reconnecting</Badge>;
-  if (samples.info === null) return null;
-  if (samples.info.get('loading') === '1') return <Badge tone="warn">loading</Badge>;
-  return warningsOf(samples.info).length > 0 ? (
-    <Badge tone="warn">needs attention</Badge>
-  ) : (
-    <Badge tone="good">ready</Badge>
   );
 }
 

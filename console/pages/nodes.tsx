@@ -9,6 +9,11 @@ import { textOf } from '../data/text.js';
 
 const COLOURS = 6;
 
+const withoutStates = (group: NodeGroup): NodeGroup => ({
+  ...group,
+  members: group.members.map((member) => ({ ...member, state: 'unknown', health: 'plain' })),
+});
+
 export function Nodes({
   onSelect,
   session,
@@ -16,11 +21,15 @@ export function Nodes({
   session: Session;
   onSelect(node: ServerNode): void;
 }) {
-  const { error, value: groups } = useLoad(() => readTopology(session), [session], 1000);
+  const { value, ...status } = useLoad(() => readTopology(session), [session], 1000);
+  const groups = status.error ? value?.map(withoutStates) : value;
   const isCluster = session.mode === 'cluster';
   return (
     <Page title="Nodes">
-      <Problem error={error} />
+      <Problem {...status} />
+      {isCluster && !status.error && (
+        <Problem error={session.membersError} missing="The figures of some nodes" />
+      )}
       {groups && isCluster && <Slots groups={groups} />}
       {groups?.length === 0 && (
         <div class="card">
@@ -88,10 +97,14 @@ function Slots({ groups }: { groups: readonly NodeGroup[] }) {
   );
   const served = ranges.reduce((sum, { isLost, slots }) => sum + (isLost ? 0 : slots), 0);
   const share = (slots: number) => `${(slots / SLOT_COUNT) * 100}%`;
+  const isDoubtful = groups.some(
+    ({ members, slots }) => slots.length > 0 && members[0]?.health !== 'good',
+  );
+  const isSure = served < SLOT_COUNT || !isDoubtful;
   const badge = (
     <Badge
-      tone={served === SLOT_COUNT ? 'good' : 'bad'}
-    >{`${count(served)} of ${count(SLOT_COUNT)} served`}</Badge>
+      tone={served < SLOT_COUNT ? 'bad' : isSure ? 'good' : 'warn'}
+    >{`${count(served)} of ${count(SLOT_COUNT)} ${isSure ? 'served' : 'assigned'}`}</Badge>
   );
   return (
     <Card title="Slots" tools={badge}>

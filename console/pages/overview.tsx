@@ -3,17 +3,20 @@ import { useState } from 'preact/hooks';
 import { type InfoFields, infoRecords } from '../../protocol/info-fields.js';
 import { Bar, Card, Empty, Facts, Page, Problem, Table } from '../components/basics.js';
 import { Chart } from '../components/chart.js';
-import { hasCode } from '../connection/connection.js';
+import type { ServerNode } from '../connection/session.js';
 import { count, counted, duration, micros, NONE, percent, short, size } from '../data/format.js';
-import type { CommandRow, Point, Samples } from '../data/samples.js';
+import { hasCode } from '../data/replies.js';
+import type { CommandRow, Point } from '../data/samples.js';
 import { textOf } from '../data/text.js';
 
-export function Overview({ error, samples }: { error: Error | undefined; samples: Samples }) {
+export function Overview({ error, node }: { error: Error | undefined; node: ServerNode }) {
+  const { latencyError, samples } = node;
   const { info, points } = samples;
   const hasData = info?.has('used_memory');
   return (
     <Page title="Overview">
-      <Problem error={error} />
+      <Problem error={error} atMs={samples.atMs} />
+      {hasData && <Problem error={latencyError} missing="Latencies" />}
       {hasCode(error, 'NOPERM') && (
         <Empty title="The overview needs INFO">The other pages show what this user may see.</Empty>
       )}

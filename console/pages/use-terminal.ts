@@ -1,6 +1,7 @@
 /** Keeps the command line and the pages in one database, and has the pages follow its writes. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { linkTo, useRedraw } from '../components/hooks.js';
+import type { ConsoleLogin } from '../connection/channel.js';
 import type { Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { Terminal } from '../connection/terminal.js';
@@ -12,7 +13,11 @@ const WITH_DATABASE = /^#(keys|search)\/(\d+)(\/|$)/;
 const MAY_WRITE = /^(EVAL|EVALSHA|FCALL|EXEC|DEBUG|MODULE|ACL|REPLICAOF|SLAVEOF|CLUSTER|FT\.\S*) /;
 
 /** `revision` changes after each command that may have changed data. */
-export function useTerminal(session: Session, store: TabStore) {
+export function useTerminal(
+  session: Session,
+  store: TabStore,
+  loggedIn: (login: ConsoleLogin) => void,
+) {
   const redraw = useRedraw(16);
   const [revision, setRevision] = useState(0);
   const writes = useRef<Promise<string[] | null> | null>(null);
@@ -33,6 +38,7 @@ export function useTerminal(session: Session, store: TabStore) {
     const first = Number(WITH_DATABASE.exec(location.hash)?.[2] ?? db);
     return new Terminal(session, session.nodeWith(origin), first, {
       changed: redraw,
+      loggedIn,
       ran,
       selected,
     });

@@ -1,6 +1,14 @@
 /** Changes in a browser, beside other clients. data.system.test.ts has the races at the last moment. */
 import t from 'tap';
-import { goTo, openConsole, press, shows, textIn, WITH_BROWSER } from '../helpers/browser.js';
+import {
+  goTo,
+  openConsole,
+  press,
+  shows,
+  signIn,
+  textIn,
+  WITH_BROWSER,
+} from '../helpers/browser.js';
 import { until, untilReply } from '../helpers/until.js';
 
 async function save(page, text: string) {
@@ -19,8 +27,9 @@ t.test('a change undoes nothing of another client, and revives no key', WITH_BRO
   t.strictSame(await call('HTTL', 'user', 'FIELDS', 1, 'token'), [500]);
 
   await press(page, 'Expiry');
+  await shows(page, 'dialog', /Time to live/);
   await call('EXPIRE', 'user', 900);
-  await save(page, '');
+  await save(page, '60');
   await shows(page, 'dialog', /Somebody else/);
   await press(page, 'Cancel');
   await press(page, 'Delete');
@@ -40,24 +49,84 @@ t.test('a change undoes nothing of another client, and revives no key', WITH_BRO
 });
 
 t.test('a user who may only read sees no buttons that change data', WITH_BROWSER, async (t) => {
-  const users = { reader: 'on nopass %R~* %W~own +@all' };
+  const users = { reader: 'on nopass %R~* +@all' };
   const data = { own: { f: 'v' }, user: { name: 'Ada' } };
   const options = { config: { requirepass: 'secret' }, data, users };
   const { call, page } = await openConsole(t, options, '#keys/0/user');
-  await page.getByLabel('User', { exact: true }).fill('reader');
-  await page.keyboard.press('Enter');
+  await signIn(page, 'reader', '');
   await shows(page, 'tbody', /name Ada/);
-  // One transaction asks for the rights on the key, and one for those on the database.
-  await untilReply(() => call('INFO', 'commandstats'), /cmdstat_discard:calls=[2-9]/);
+  await untilReply(() => call('ACL', 'LOG'), /object,own/);
   await press(page, 'Reload the key');
   const changing = page.getByRole('button', {
     name: /^(Edit|Remove|Add|Delete|Rename|Expiry|New)/,
   });
   t.equal(await changing.count(), 0);
-  await call('ACL', 'SETUSER', 'reader', '%R~own', '-hdel');
+  await call('ACL', 'SETUSER', 'reader', '~own', '-hdel');
   await goTo(page, '#keys/0/own');
   await untilReply(() => changing.count(), /^7$/);
   t.equal(await page.getByRole('button', { name: /^Remove/ }).count(), 0);
+});
+
+t.test('buttons follow the commands that they send, and key patterns', WITH_BROWSER, async (t) => {
+  const users = { plain: 'on nopass ~* +@read +@write', part: 'on nopass %R~app:* +@all' };
+  const data = { 'app:user': { name: 'Ada' }, other: 'old' };
+  const options = { config: { requirepass: 'secret' }, data, users };
+  const { call, page } = await openConsole(t, options, '#keys/0/app:user');
+  await signIn(page, 'plain', '');
+  await shows(page, '.key-view', /^app:user Rename Delete hash.* name Ada$/);
+  t.equal(await page.getByRole('button', { name: /^(Edit|Remove|New)/ }).count(), 0);
+  await goTo(page, '#keys/0/other');
+  await shows(page, '.key-head', /^other/);
+  await press(page, 'Edit');
+  await save(page, 'new');
+  await untilReply(() => call('GET', 'other'), /new/);
+
+  await goTo(page, '#keys');
+  await page.getByTitle('Sign in as another user').click();
+  await signIn(page, 'part', '');
+  await untilReply(() => call('ACL', 'LOG'), /object,other,username,part/);
+  await shows(page, '[role=tree]', /other no access/);
+  t.equal(await page.getByRole('button', { name: /^(New key|Delete)/ }).count(), 0);
+  await call('ACL', 'SETUSER', 'part', '~mine:*');
+  await page.getByLabel('Filter keys').fill('mine:');
+  await press(page, 'New key');
+});
+
+t.test('a change does only what the user means', WITH_BROWSER, async (t) => {
+  const names = 'cache:1 cache:2 pagecache:1 items[0] items0 items[1]:a items1'.split(' ');
+  const data = { ...Object.fromEntries(names.map((name) => [name, 'v'])), tags: new Set('ab') };
+  const { call, clock, page } = await openConsole(t, { clock: 'manual', data }, '#keys');
+  const cases = [
+    ['cache:', 3, /2 keys match. cache:\d cache:\d Close/],
+    ['items[0]', 2, /1 key matches. items\[0] Close/],
+    ['items[1]', 2, /1 key matches. items\[1]:a Close/],
+  ];
+  for (const [text, found, counted] of cases) {
+    await page.getByLabel('Filter keys').fill(text);
+    await shows(page, '.list', new RegExp(`${found} keys of 8.*${text.replace('[', '\\[')}`));
+    await press(page, 'Delete by pattern');
+    await press(page, 'Count');
+    await t.resolves(shows(page, 'dialog', counted), text);
+    await press(page, 'Close');
+  }
+
+  await call('EXPIRE', 'tags', 100);
+  await goTo(page, '#keys/0/tags');
+  await shows(page, '.key-line', /2 members .* expires in/);
+  await clock.advance(15_000);
+  await press(page, 'Expiry');
+  const seconds = await page.locator('dialog input').inputValue();
+  await clock.advance(5000);
+  await press(page, 'Save');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  t.strictSame([seconds, await call('TTL', 'tags')], ['85', 80]);
+
+  await press(page, 'Edit a');
+  await save(page, 'b');
+  await shows(page, 'dialog', /That member exists/);
+  t.equal(await call('SCARD', 'tags'), 2);
+  await press(page, 'Merge');
+  await shows(page, '.key-line', /1 member /);
 });
 
 t.test(

@@ -32,7 +32,11 @@ t.test('it has the database of the pages, also after Stop or a loss', WITH_BROWS
   await untilReply(() => call('INFO'), /blocked_clients:1/);
   await enter(page, 'set ahead 1');
   await press(page, 'Stop');
-  await shows(page, LOG, /Stopped. Not sent: the 1 command after it.* to db3 as default/);
+  await shows(
+    page,
+    LOG,
+    /Stopped. BLPOP got no reply, and may have run. Not sent: the 1 command after it.* to db3 as default/,
+  );
   await enter(page, 'append scratch ,two');
   await shows(page, '.text', /^one,two$/);
   await cut(page, call);
@@ -148,6 +152,20 @@ t.test(
     await shows(page, 'main', /Password/);
   },
 );
+
+t.test('the bar and the pages follow AUTH', WITH_BROWSER, async (t) => {
+  const users = { ada: 'on >pw ~ada:* +@all' };
+  const { page } = await openConsole(t, { data: { secret: 'v' }, users }, '#keys');
+  await shows(page, '[role=tree]', /^secret string$/);
+  await enter(page, 'auth ada pw');
+  await shows(page, '#app', /ready ada .*secret no access/);
+  for (const line of ['auth default', 'reset', 'acl whoami']) await enter(page, line);
+  await shows(page, LOG, /RESET acl whoami "ada"$/);
+  await page.reload();
+  await shows(page, 'header', /ready ada/);
+  await enter(page, 'hello 3 setname auth auth default any');
+  await t.resolves(shows(page, '#app', /ready default .*secret string/));
+});
 
 t.test('the command line shows the syntax of module commands', WITH_BROWSER, async (t) => {
   const { page } = await openConsole(t, { emulate: 'redis' });

@@ -1,16 +1,17 @@
 /** The parts of the console that need no browser: text, the tree, rates, and reading and changing values. */
 
 import t from 'tap';
-import { applyChange } from '../../console/data/changes.js';
+import * as changes from '../../console/data/changes.js';
 import { lookUp, readCommandDoc, readCommandNames } from '../../console/data/command-docs.js';
 import { addElement, createKey, deleteKey, expireKey, KINDS } from '../../console/data/edits.js';
 import { readIndex, runQuery } from '../../console/data/indexes.js';
 import { Folder, treeRows } from '../../console/data/key-tree.js';
 import { encodeRequest, plainReply } from '../../console/data/replies.js';
-import { RightsReader } from '../../console/data/rights.js';
+import { changesOfDatabase, changesOfKey, RightsReader } from '../../console/data/rights.js';
 import { Samples } from '../../console/data/samples.js';
 import * as text from '../../console/data/text.js';
 import { joinPages, readFacts, readValue } from '../../console/data/values.js';
+import { Write } from '../../console/data/write.js';
 import { globMatch } from '../../protocol/bytes/glob.js';
 import { infoFields } from '../../protocol/info-fields.js';
 import { passwordsIn } from '../../protocol/passwords.js';
@@ -22,6 +23,7 @@ import { stockIndex } from '../helpers/shop.js';
 import { connect } from '../helpers/wire.js';
 
 const utf8 = text.bytesOfText;
+const applyChange = (change) => changes.applyChange(change, new Write(() => new Promise(() => {})));
 
 t.test('any bytes survive being shown, typed and matched', async (t) => {
   const part = fc.oneof(
@@ -113,6 +115,8 @@ async function withRunner(t, options = {}) {
   };
   await ask(['HELLO', 3]);
   const run = async (reading, beforeStep = (_) => {}) => {
+    // The page has a new connection after a change has failed.
+    await ask(['UNWATCH']);
     let step = reading.next();
     while (!step.done) {
       await beforeStep(step.value);
@@ -282,28 +286,36 @@ t.test('a key is deleted only as it was shown', async (t) => {
   t.equal(await call('EXISTS', 'k'), 0);
 });
 
-t.test("a user's rights are found without a change", async (t) => {
+t.test("a user's permissions are found without a change", async (t) => {
   const { call, run, server } = await withRunner(t);
   await call('HSET', 'k', '0', '0');
-  const all = 'add edit remove expire rename delete';
+  const all = 'add edit remove expire rename delete unlink';
+  const types = 'string hash list set zset stream pathhash ReJSON-RL bloomfltr';
   const cases = [
-    ['~* +@all', all, 'delete add'],
-    ['~* +@all -@transaction', all, 'delete add'],
-    ['~* +@all -hdel -unlink', 'add edit expire rename', 'add'],
-    ['~other +@all', '', 'delete add'],
+    ['~* +@all', all, `unlink ${types}`],
+    ['~* +@all -hdel -unlink', 'add edit expire rename', types],
+    ['~* +@all -hget -exists', 'add expire rename delete unlink', 'unlink'],
+    ['~* +@all -@scripting', all, `unlink ${types}`],
+    ['~* +@all -discard', all, `unlink ${types}`],
+    ['~* +@all -exec', 'add edit remove expire rename unlink', `unlink ${types}`],
+    ['~* +@all -watch -eval', 'rename unlink', 'unlink'],
+    ['~* +@all -@transaction -hdel', 'add edit expire rename unlink', `unlink ${types}`],
+    ['~* +@read +@write', 'rename unlink', 'unlink'],
+    ['~* +@read +@write -unlink', 'rename', ''],
+    ['~other +@all', '', ''],
     ['%R~* +@all', '', ''],
     ['%R~* +@all -@transaction', '', ''],
+    ['%R~* +@read +@write', '', ''],
     ['~* +@read +@connection', '', ''],
   ];
-  for (const [rules, ofKey, ofDatabase] of cases) {
+  for (const [rules, ...expected] of cases) {
     await call('ACL', 'SETUSER', 'default', 'resetkeys', '-@all', ...rules.split(' '));
     const reader = new RightsReader();
-    const found = [await run(reader.ofKey('k', 'hash')), await run(reader.ofDatabase('k'))];
-    t.strictSame(
-      found.map((rights) => [...rights].join(' ')),
-      [ofKey, ofDatabase],
-      rules,
-    );
+    const found = [];
+    for (const probed of [changesOfKey('k', 'hash'), changesOfDatabase('k')]) {
+      found.push([...(await run(reader.allowed(probed)))].join(' '));
+    }
+    t.strictSame(found, expected, rules);
   }
   t.strictSame(server.dump(), { k: { 0: '0' } });
 });
@@ -363,6 +375,20 @@ t.test('special edits', async (t) => {
     ['a', 'b'],
     'the element at that index is removed',
   );
+  await call('JSON.SET', 'j', '$', '{"a":1,"b":1}');
+  const requests = ['2', '{'].map((json) => ['JSON.SET', 'j', '$.a', json]);
+  for (const rule of ['-watch', '+watch']) {
+    await call('ACL', 'SETUSER', 'default', rule);
+    for (const [some, state] of [
+      [requests, 'unknown'],
+      [requests.slice(1), 'not done'],
+    ]) {
+      const change = { ...addElement('j', 'ReJSON-RL', ['1']), requests: some };
+      const write = new Write((write) => run(changes.applyChange(change, write)));
+      await write.ended;
+      t.equal(write.state, state, `a write that fails after ${some.length - 1} requests, ${rule}`);
+    }
+  }
   t.throws(() => expireKey('l', '0', -1), /above 0/);
 
   const names = readCommandNames(await ask(['COMMAND', 'LIST']));

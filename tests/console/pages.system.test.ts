@@ -8,21 +8,15 @@ import {
   openPage,
   press,
   shows,
+  signIn,
   textIn,
   WITH_BROWSER,
 } from '../helpers/browser.js';
-import { Authority, noOpenssl } from '../helpers/certificates.js';
 import { callerAt, startWithHttp } from '../helpers/http.js';
 import { startCluster, startSentinel, startServer } from '../helpers/library.js';
 import { freePorts } from '../helpers/ports.js';
 import { startProgram } from '../helpers/program.js';
 import { until, untilReply } from '../helpers/until.js';
-
-async function signIn(page, user: string, password: string) {
-  await page.getByLabel('User', { exact: true }).fill(user);
-  await page.getByLabel('Password').fill(password);
-  await page.keyboard.press('Enter');
-}
 
 t.test('the program asks for a password, and ACL applies', WITH_BROWSER, async (t) => {
   const { call, url } = await startWithHttp(t);
@@ -46,8 +40,11 @@ t.test('the program asks for a password, and ACL applies', WITH_BROWSER, async (
   await goTo(page, '#overview');
   await shows(page, 'main', /Keys 3 /);
   await call('CONFIG', 'SET', 'requirepass', 'changed');
-  await call('CLIENT', 'KILL', 'TYPE', 'normal');
-  await shows(page, 'main', /Password.*WRONGPASS/);
+  await shows(page, 'main', /Password.*no longer accepts this login/);
+  await signIn(page, 'ada', 'pä');
+  await shows(page, 'header', /connected ada/);
+  await call('ACL', 'SETUSER', 'ada', 'off');
+  await shows(page, 'main', /Password.*no longer accepts this login/);
 });
 
 t.test(
@@ -171,6 +168,82 @@ t.test('a cluster is browsed as a whole, also after a failover', WITH_BROWSER, a
   t.notMatch(await textIn(page, '[role=tree]'), /^a /);
 });
 
+t.test('Keys follows a failover, and says which nodes it is missing', WITH_BROWSER, async (t) => {
+  const users = { writer: 'on >pw ~* +@read +@write +@connection' };
+  const cluster = await startCluster(t, {
+    shards: 2,
+    replicas: 1,
+    data: { a: '1', b: '2' },
+    users,
+  });
+  const page = await openPage(t, `${(await cluster.console()).url}#keys`);
+  await shows(page, '[role=tree]', /^a string b string$/);
+  const old = cluster.primaryOf('a');
+  await cluster.failover(old);
+  await old.close();
+  await page.getByRole('treeitem').first().click();
+  await t.resolves(shows(page, '.text', /^1$/));
+
+  await goTo(page, '#keys');
+  await page.getByTitle('Sign in as another user').click();
+  await signIn(page, 'writer', 'pw');
+  await shows(page, '.list', /Only the keys of 127\S+ are shown.*'cluster\|nodes'.* b string$/);
+  await press(page, 'Delete by pattern');
+  await page.getByLabel('Pattern', { exact: true }).fill('*');
+  await press(page, 'Count');
+  await press(page, 'Delete 1 key');
+  await shows(page, 'dialog', /Deleted 1 of 1 key. Not all keys were scanned.* Only the keys of/);
+});
+
+t.test('the figures of a server that hangs are marked as stale', WITH_BROWSER, async (t) => {
+  const { call, clock, page } = await openConsole(t, { clock: 'manual' });
+  await page.clock.install();
+  await goTo(page, '#nodes');
+  await shows(page, '#app', /ready.* primary up/);
+  await call('CLIENT', 'PAUSE', 60_000, 'ALL');
+  const later = () => page.clock.runFor(500).then(() => textIn(page, '#app'));
+  await untilReply(later, /not answering.*The figures are from [\d:]+\..* primary unknown/);
+  await goTo(page, '#overview');
+  await shows(page, 'main', /The figures are from/);
+  await clock.advance(60_000);
+  await t.resolves(untilReply(later, /^(?!.*figures are from).*ready/));
+});
+
+t.test('in a cluster, the other nodes show that one hangs', WITH_BROWSER, async (t) => {
+  const cluster = await startCluster(t, { shards: 2, replicas: 0 });
+  const page = await openPage(t, `${(await cluster.console()).url}#nodes`);
+  await page.clock.install();
+  await shows(page, 'main', /served.* primary up 0 keys.* primary up 0 keys/);
+  await cluster.nodes[0].call('CLIENT', 'PAUSE', 5000, 'ALL');
+  const later = () => page.clock.runFor(500).then(() => textIn(page, 'main'));
+  await t.resolves(untilReply(later, /assigned.* unreachable .*does not answer.* primary up/));
+  await cluster.clock.advance(5000);
+});
+
+t.test('a part of a page that cannot be read says so', WITH_BROWSER, async (t) => {
+  const { call, page } = await openConsole(t, { data: { hash: { f: 'v' }, other: 'v' } });
+  await call('XADD', 'stream', '*', 'f', 'v');
+  const rules = '-latency -hpttl -xinfo -config -client|kill resetkeys ~hash ~stream';
+  await call('ACL', 'SETUSER', 'default', ...rules.split(' '));
+  const pages = {
+    '#overview': /Latencies are not shown. Not allowed/,
+    '#keys/0/hash': /The TTLs of fields are not shown: NOPERM.* f v/,
+    '#keys/0/stream': /Consumer groups are not shown: NOPERM/,
+    '#activity/hot': /The settings are not shown. Not allowed/,
+    '#activity/slow': /The thresholds are not shown. Not allowed/,
+    '#activity/clients': /console/,
+  };
+  for (const [hash, text] of Object.entries(pages)) {
+    await goTo(page, hash);
+    await shows(page, 'main', text);
+  }
+  await untilReply(() => call('ACL', 'LOG'), /client\|kill/);
+  t.equal(await page.getByRole('button', { name: /^Disconnect/ }).count(), 0);
+  await goTo(page, '#activity/largest');
+  await press(page, 'Measure');
+  await shows(page, 'main', /Of 2 keys .*The sizes of 1 key are not shown/);
+});
+
 t.test('a Sentinel has Overview and Nodes', LONG_WITH_BROWSER, async (t) => {
   const { server } = await startServer(t, { listen: true });
   const replica = await startServer(t, { listen: true, replicaOf: server });
@@ -212,23 +285,6 @@ t.test('--shards 3 with a password', LONG_WITH_BROWSER, async (t) => {
   await page.getByLabel('Node', { exact: true }).selectOption({ index: 2 });
   await enter(page, 'config get port');
   await shows(page, '[role=log]', new RegExp(`"${port + 2}"`));
-});
-
-const withTls = { skip: LONG_WITH_BROWSER.skip || noOpenssl };
-t.test('HTTPS, and a server that comes back', withTls, async (t) => {
-  const authority = new Authority(t);
-  const { cert, key } = authority.issue('server');
-  const [http, tls] = [await freePorts(1), await freePorts(1)];
-  const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-auth-clients': 'no' };
-  const config = { 'http-port': http, 'tls-port': tls, ...files };
-  const { server } = await startServer(t, { config, data: { a: '1' } });
-  const page = await openPage(t, `https://127.0.0.1:${http}/`, { ignoreHTTPSErrors: true });
-  await shows(page, 'main', /Keys 1 /);
-  await server.close();
-  await shows(page, '#app', /reconnecting.*Cannot connect/);
-  await server.restart({ keepData: false });
-  await shows(page, '#app', /ready.*Keys 0 /);
-  t.notMatch(await textIn(page, 'main'), 'Cannot connect');
 });
 
 t.test('a test waits for its last tab, but not for a reload', LONG_WITH_BROWSER, async (t) => {

@@ -152,7 +152,11 @@ for (const emulate of ['valkey', 'redis']) {
     await page.getByLabel('Type', { exact: true }).selectOption({ label: 't-digest' });
     await shows(page, '[role=tree]', /^d t-digest e t-digest$/);
     await press(page, 'New key');
-    t.match(await textIn(page, 'dialog select'), /^string .* bloom series$/);
+    const modules = emulate === 'redis' ? ' JSON bloom series' : '';
+    t.equal(
+      await textIn(page, 'dialog select'),
+      `string hash list set zset stream pathhash${modules}`,
+    );
   });
 }
 
@@ -169,6 +173,9 @@ t.test('a stream shows its groups, consumers and pending entries', WITH_BROWSER,
   await untilReply(() => pending.count(), /^14$/);
   await press(page, 'worker-2');
   await shows(page, '[aria-label="Pending entries"] tbody', /^([^w]*worker-2 5 min 1 ?){2}$/);
+  await call('XGROUP', 'DELCONSUMER', 'orders', 'billing', 'worker-2');
+  await press(page, 'Reload the key');
+  await shows(page, '.key-view', /Pending entries of billing, oldest first .* worker-1/);
   await press(page, 'shipping');
   await shows(page, '.key-view', /No consumers of shipping/);
 });
@@ -189,6 +196,11 @@ t.test('Search shows indexes, and runs queries', WITH_BROWSER, async (t) => {
   await shows(page, '.detail', /30 hits Key Content item:29 .* 1 to 20$/);
   await press(page, 'Next');
   await shows(page, '.detail', /item:9 .* 21 to 30$/);
+  await page.getByRole('link', { name: 'item:9' }).click();
+  await shows(page, '.key-head', /^item:9/);
+  await page.goBack();
+  await shows(page, '.detail', /item:9 .* 21 to 30$/);
+  t.equal(await page.getByLabel('Options').inputValue(), 'SORTBY price DESC');
   await page.getByLabel('Query').fill('kettle @price:[0 17]');
   await press(page, 'Search');
   await shows(page, '.detail', /Explanation .*kettle.* 2 hits .* item:7 title Steel kettle <b>7/);
@@ -200,6 +212,36 @@ t.test('Search shows indexes, and runs queries', WITH_BROWSER, async (t) => {
   await shows(page, 'main', /no index/);
   t.match(page.url(), /#search\/1$/);
 });
+
+t.test(
+  'Search has one row for each hit, and a pager, with any options',
+  WITH_BROWSER,
+  async (t) => {
+    const hashes = Array.from({ length: 29 }, (_, i) => [`d${i}`, { body: 'tea', limit: `${i}` }]);
+    const options = {
+      modules: ['search'],
+      emulate: 'valkey@9.2',
+      data: Object.fromEntries(hashes),
+    };
+    const { call, page } = await openConsole(t, options);
+    await call('FT.CREATE', 'all', 'SCHEMA', 'body', 'TEXT', 'limit', 'NUMERIC');
+    await untilReply(() => call('FT.SEARCH', 'all', 'tea', 'LIMIT', 0, 0), /^29$/);
+    await goTo(page, '#search');
+    await page.getByLabel('Query').fill('tea');
+    const cases = {
+      'WITHSCORES NOCONTENT':
+        /29 hits Key Content (d\d+ \(score\) [\d.]+ ){20}Previous Next 1 to 20$/,
+      'SORTBY limit': /Content (d\d+ body tea ?limit \d+ ){20}Previous Next 1 to 20$/,
+      'RETURN 1 withscores LIMIT 25 2': /Content d\d+ d\d+ Previous Next 26 to 27$/,
+      'SORTBY limit DESC WITHSORTKEYS WITHSCORES': /Content d28 \(score\) \S+ \(sortkey\) #28 body/,
+    };
+    for (const [text, shown] of Object.entries(cases)) {
+      await page.getByLabel('Options').fill(text);
+      await press(page, 'Search');
+      await t.resolves(shows(page, '.detail', shown), text);
+    }
+  },
+);
 
 t.test('timestamps have dates, and looking causes no warning', WITH_BROWSER, async (t) => {
   const warnings = [];

@@ -76,6 +76,12 @@ export function press(page: Page, name: string | RegExp): Promise<void> {
   return page.getByRole('button', { name, exact: true }).last().click();
 }
 
+export async function signIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel('User', { exact: true }).fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.keyboard.press('Enter');
+}
+
 /** Runs a line in the command line. */
 export async function enter(page: Page, line: string): Promise<void> {
   await page.getByRole('textbox', { name: 'Command' }).fill(line);

@@ -5,9 +5,10 @@ import { FormDialog } from '../../components/form-dialog.js';
 import { useLoad } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
 import type { ServerNode } from '../../connection/session.js';
+import type { Change } from '../../data/changes.js';
 import { count, counted, duration, size } from '../../data/format.js';
-import type { CommandWords } from '../../data/replies.js';
 import { textOf } from '../../data/text.js';
+import { useServerChanges } from './server-changes.js';
 
 const MAX_SHOWN = 200;
 const COLUMNS = [
@@ -41,9 +42,16 @@ function clientOf(line: string): Client {
   );
 }
 
+const killOf = (id: string): Change => ({
+  key: '',
+  requests: [['CLIENT', 'KILL', 'ID', id, 'SKIPME', 'no']],
+  conflict: 'That client has already disconnected.',
+});
+
 export function Clients({ node }: { node: ServerNode }) {
   const read = async () => `${await node.main.call('CLIENT', 'LIST')}`.trim().split('\n');
-  const { error, reload, value: lines = [] } = useLoad(read, [node], 3000);
+  const { value: lines = [], ...status } = useLoad(read, [node], 3000);
+  const { apply, error, isAllowed } = useServerChanges(node, killOf('1'));
   const [filter, setFilter] = useState('');
   const [victim, setVictim] = useState<string>();
   const matching = lines.filter((line) => line.toLowerCase().includes(filter.toLowerCase()));
@@ -64,13 +72,12 @@ export function Clients({ node }: { node: ServerNode }) {
     inputs: [],
     action: 'Disconnect',
     isDestructive: true,
-    plan: () => ({ requests: [['CLIENT', 'KILL', 'ID', `${victim}`, 'SKIPME', 'no']] }),
-    run: ({ requests: [request = []] }: { requests: CommandWords[] }) =>
-      node.main.call(...request).then(reload),
+    plan: () => killOf(`${victim}`),
   };
   return (
     <Card title="Clients" note={lines.length > 0 && note} tools={search}>
-      <Problem error={error} />
+      <Problem {...status} />
+      {!status.error && <Problem error={error} missing="The buttons" />}
       {lines.length > 0 && matching.length === 0 && <Empty title="No client matches" />}
       {matching.length > 0 && (
         <Table label="Connections" columns={COLUMNS}>
@@ -78,16 +85,27 @@ export function Clients({ node }: { node: ServerNode }) {
             .slice(0, MAX_SHOWN)
             .map(clientOf)
             .map((client) => (
-              <ClientRow key={client.id} client={client} onKill={() => setVictim(client.id)} />
+              <ClientRow
+                key={client.id}
+                client={client}
+                onKill={isAllowed ? () => setVictim(client.id) : undefined}
+              />
             ))}
         </Table>
       )}
-      {victim && <FormDialog form={kill} onClose={() => setVictim(undefined)} />}
+      {victim && (
+        <FormDialog
+          form={kill}
+          apply={apply}
+          onChange={status.reload}
+          onClose={() => setVictim(undefined)}
+        />
+      )}
     </Card>
   );
 }
 
-function ClientRow({ client, onKill }: { client: Client; onKill(): void }) {
+function ClientRow({ client, onKill }: { client: Client; onKill: (() => void) | undefined }) {
   const { addr, age, cmd = '', flags = '', id, idle, name, user } = client;
   const states = Object.entries(STATES).filter(([flag]) => flags.includes(flag));
   return (
@@ -103,7 +121,7 @@ function ClientRow({ client, onKill }: { client: Client; onKill(): void }) {
       <td class="number">{duration(Number(idle) * 1000)}</td>
       <td class="number">{size(Number(client['tot-mem']))}</td>
       <td class="actions">
-        <IconButton icon="close" label={`Disconnect client ${id}`} onClick={onKill} />
+        {onKill && <IconButton icon="close" label={`Disconnect client ${id}`} onClick={onKill} />}
       </td>
     </tr>
   );

@@ -34,19 +34,20 @@ const LOGS = [
 
 async function readLogs({ main }: ServerNode) {
   const requests = LOGS.map(({ kind }) => ['COMMANDLOG', 'GET', ENTRIES, kind]);
-  const [config, ...logs] = await main.batch([['CONFIG', 'GET', 'commandlog-*'], ...requests]);
-  return { settings: fieldsOf(config), logs: withoutErrors(logs).map(listOf) };
+  return withoutErrors(await main.batch(requests)).map(listOf);
 }
 
 export function CommandLog({ node }: { node: ServerNode }) {
-  const { error, value } = useLoad(() => readLogs(node), [node], 2000);
+  const { value, ...status } = useLoad(() => readLogs(node), [node], 2000);
+  const config = useLoad(() => node.main.call('CONFIG', 'GET', 'commandlog-*'), [node], 2000);
   return (
     <>
-      <Problem error={error} />
+      <Problem {...status} />
+      {!status.error && <Problem error={config.error} missing="The thresholds" />}
       {value &&
         LOGS.map(({ column, format, kind, limit, title }, i) => {
-          const entries = value.logs[i] ?? [];
-          const least = Number(value.settings[`commandlog-${limit}`]);
+          const entries = value[i] ?? [];
+          const least = Number(fieldsOf(config.value)[`commandlog-${limit}`]);
           return (
             <Card
               key={kind}

@@ -1,27 +1,25 @@
 /** The keys that are used most, by HOTKEYS. */
-import { useState } from 'preact/hooks';
 import { Bar, Card, Empty, KeyLink, Problem, Table } from '../../components/basics.js';
 import { useLoad } from '../../components/hooks.js';
+import { useWrite, WriteStatus } from '../../components/outcomes.js';
 import type { ServerNode } from '../../connection/session.js';
 import { count } from '../../data/format.js';
-import { fieldsOf, listOf, withoutErrors } from '../../data/replies.js';
+import { fieldsOf, listOf } from '../../data/replies.js';
+import { useServerChanges } from './server-changes.js';
 
 const TOP_K = 16;
 
-async function readHotKeys({ main }: ServerNode) {
-  const [keys = null, config] = await main.batch([
-    ['HOTKEYS', 'GET'],
-    ['CONFIG', 'GET', 'hotkeys-*'],
-  ]);
-  return { keys: listOf(withoutErrors([keys])[0]).map(fieldsOf), settings: fieldsOf(config) };
-}
+const changeOf = (k: number) => ({ key: '', requests: [['CONFIG', 'SET', 'hotkeys-top-k', k]] });
 
 export function HotKeys({ node }: { node: ServerNode }) {
-  const { error, reload, value } = useLoad(() => readHotKeys(node), [node], 1000);
-  const [refusal, setRefusal] = useState<Error>();
+  const { value, ...status } = useLoad(() => node.main.call('HOTKEYS', 'GET'), [node], 1000);
+  const config = useLoad(() => node.main.call('CONFIG', 'GET', 'hotkeys-*'), [node], 1000);
+  const { apply, error, isAllowed } = useServerChanges(node, changeOf(0));
+  const { start, write } = useWrite(config.reload);
   const setTopK = (k: number) =>
-    node.main.call('CONFIG', 'SET', 'hotkeys-top-k', k).then(reload, setRefusal);
-  const { keys = [], settings = {} } = value ?? {};
+    start(`CONFIG SET hotkeys-top-k ${k}`, (write) => apply(changeOf(k), write));
+  const keys = listOf(value).map(fieldsOf);
+  const settings = fieldsOf(config.value);
   const isOff = settings['hotkeys-top-k'] === '0';
   const sampled = settings['hotkeys-sampling-percentage'];
   const isOn = sampled !== undefined && !isOff;
@@ -32,18 +30,24 @@ export function HotKeys({ node }: { node: ServerNode }) {
     </button>
   );
   return (
-    <Card title="Hot keys" note={isOn && note} tools={isOn && turnOff}>
-      <Problem error={error ?? refusal} />
+    <Card title="Hot keys" note={isOn && note} tools={isOn && isAllowed && turnOff}>
+      <Problem {...status} />
+      {!status.error && <Problem error={config.error ?? error} missing="The settings" />}
+      <WriteStatus write={write} />
       {isOff && (
         <Empty title="Hot keys are not tracked">
-          Tracking samples a few requests. This runs CONFIG SET hotkeys-top-k {TOP_K}.
-          <button type="button" class="primary" onClick={() => setTopK(TOP_K)}>
-            Turn on
-          </button>
+          Tracking samples a few requests. It starts with CONFIG SET hotkeys-top-k {TOP_K}.
+          {isAllowed && (
+            <button type="button" class="primary" onClick={() => setTopK(TOP_K)}>
+              Turn on
+            </button>
+          )}
         </Empty>
       )}
       {value && !isOff && keys.length === 0 && (
-        <Empty title="No key was sampled in the last window" />
+        <Empty title="No key was sampled in the last window">
+          {!isOn && 'Tracking may be off.'}
+        </Empty>
       )}
       {keys.length > 0 && (
         <Table label="The hottest keys" columns={['Key', 'Database', '.Share', '>Per second']}>

@@ -1,10 +1,19 @@
 /** The keys that take the most memory: a scan, with MEMORY USAGE of each key. */
 import { useEffect, useMemo } from 'preact/hooks';
-import { Bar, Card, Empty, KeyLink, Problem, Table, TypeTag } from '../../components/basics.js';
+import {
+  Bar,
+  Card,
+  Empty,
+  Gap,
+  KeyLink,
+  Problem,
+  Table,
+  TypeTag,
+} from '../../components/basics.js';
 import { useRedraw } from '../../components/hooks.js';
 import type { LiveKeys } from '../../connection/live-keys.js';
 import { counted, size } from '../../data/format.js';
-import { withoutErrors } from '../../data/replies.js';
+import { errorIn } from '../../data/replies.js';
 import { memoryUsage } from '../../data/values.js';
 
 const KEPT = 30;
@@ -19,6 +28,9 @@ interface Found {
 class Search {
   largest: readonly Found[] = [];
   measured = 0;
+  /** Keys for which MEMORY USAGE was rejected, and the last reason. */
+  rejected = 0;
+  rejection: Error | undefined;
   gap = '';
   error: Error | undefined;
   state: 'new' | 'running' | 'stopped' | 'done' = 'new';
@@ -34,18 +46,25 @@ class Search {
 
   async start(): Promise<void> {
     const number = ++this.number;
-    Object.assign(this, { state: 'running', largest: [], measured: 0, error: undefined });
+    Object.assign(this, {
+      state: 'running',
+      largest: [],
+      measured: 0,
+      rejected: 0,
+      rejection: undefined,
+      error: undefined,
+    });
     try {
-      const { gap, sizes } = await this.source.databases();
+      const { gap, scan, sizes } = await this.source.databases();
       this.gap = gap;
       for (const db of sizes.keys()) {
-        for await (const { keys } of this.source.scan({ db, match: '*', type: '' })) {
+        for await (const { keys } of scan({ db, match: '*', type: '' })) {
           if (this.number !== number) return;
           await this.measure(db, keys);
           this.changed();
         }
       }
-      this.state = 'done';
+      if (this.number === number) this.state = 'done';
     } catch (error) {
       Object.assign(this, { state: 'stopped', error });
     }
@@ -53,12 +72,16 @@ class Search {
   }
 
   private async measure(db: number, keys: readonly string[]): Promise<void> {
-    const sizes = await this.source.askEach(db, keys, memoryUsage);
-    // ACL may forbid single keys, or the command as such.
-    withoutErrors(sizes.filter((one) => /to run the/.test(`${one}`)).map((one) => one ?? null));
+    const sizes: Omit<Found, 'type'>[] = [];
+    for await (const [name, reply] of this.source.askEach(db, keys, memoryUsage)) {
+      const error = errorIn(reply);
+      // ACL may forbid single keys, or the command as such.
+      if (error?.message.includes('to run the')) throw error;
+      if (error) Object.assign(this, { rejected: this.rejected + 1, rejection: error });
+      else sizes.push({ db, name, bytes: Number(reply) });
+    }
     const least = this.largest[KEPT - 1]?.bytes ?? 0;
-    const found = keys
-      .map((name, i) => ({ db, name, bytes: Number(sizes[i]) }))
+    const found = sizes
       .filter(({ bytes }) => bytes > least)
       .sort(bySize)
       .slice(0, KEPT);
@@ -68,7 +91,7 @@ class Search {
     );
     const typed = found.map((key, i) => ({ ...key, type: types[i] }));
     this.largest = [...this.largest, ...typed].sort(bySize).slice(0, KEPT);
-    this.measured += keys.length;
+    this.measured += sizes.length;
   }
 
   stop(): void {
@@ -84,7 +107,7 @@ export function LargestKeys({ source }: { source: LiveKeys }) {
   const redraw = useRedraw(200);
   const search = useMemo(() => new Search(source, redraw), [source]);
   useEffect(() => () => search.stop(), [search]);
-  const { error, gap, largest, measured, state } = search;
+  const { error, gap, largest, measured, rejected, rejection, state } = search;
   const isRunning = state === 'running';
   const button = (
     <button
@@ -95,18 +118,20 @@ export function LargestKeys({ source }: { source: LiveKeys }) {
       {isRunning ? 'Stop' : 'Measure'}
     </button>
   );
-  const note = `${state === 'done' ? 'Of all' : 'Of the first'} ${counted(measured, 'key')}`;
+  const part = gap || rejected > 0 ? 'Of' : 'Of all';
+  const note = `${state === 'done' ? part : 'Of the first'} ${counted(measured, 'key')}`;
   return (
     <Card title="Largest keys" note={state !== 'new' && note} tools={state !== 'new' && button}>
       <Problem error={error} />
-      {gap && <p class="notice warn">{gap}</p>}
+      <Problem error={rejection} missing={`The sizes of ${counted(rejected, 'key')}`} />
+      <Gap text={gap} />
       {state === 'new' && (
         <Empty title="Find the keys that use the most memory">
           This runs MEMORY USAGE for every key, with pauses while the server is busy.
           {button}
         </Empty>
       )}
-      {state === 'done' && largest.length === 0 && <Empty title="There are no keys" />}
+      {state === 'done' && largest.length === 0 && <Empty title="No key was found" />}
       {largest.length > 0 && (
         <Table
           label="The largest keys"

@@ -1,7 +1,8 @@
 /** The dialog that deletes keys by a pattern. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { Bar, Bytes, Problem } from '../../components/basics.js';
+import { Bar, Bytes, Gap, Problem } from '../../components/basics.js';
 import { useRedraw } from '../../components/hooks.js';
+import { type Outcome, useHandOver } from '../../components/outcomes.js';
 import { Deletion } from '../../connection/deletion.js';
 import type { LiveSource } from '../../connection/key-source.js';
 import { KINDS } from '../../data/edits.js';
@@ -28,6 +29,11 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
   const [deletion, setDeletion] = useState<Deletion | null>(null);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useEffect(() => () => deletion?.stop(), [deletion]);
+  useHandOver(() => {
+    deletion?.stop();
+    if (deletion?.state !== 'deleting') return undefined;
+    return { title: `Delete ${text}`, ended: deletion.ended, outcome: () => outcomeOf(deletion) };
+  });
   const state = deletion?.state;
   const isRunning = state === 'counting' || state === 'deleting';
   // Enter only ever counts.
@@ -40,19 +46,30 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
   };
   const onDelete = () => {
     hasDeleted.current = true;
-    if (deletion?.state === 'counted') void deletion.delete();
+    if (deletion?.state === 'counted') deletion.delete();
+  };
+  // Escape stops a deletion, and leaves its result on the screen.
+  const onCancel = (event: Event) => {
+    if (deletion?.state !== 'deleting') return;
+    event.preventDefault();
+    deletion.stop();
   };
   const onInput = ({ currentTarget }: Event) => {
     setText((currentTarget as HTMLInputElement).value);
     setDeletion(null);
   };
   return (
-    <dialog ref={dialog} onClose={() => onClose(hasDeleted.current)} aria-labelledby="dialog-title">
+    <dialog
+      ref={dialog}
+      onCancel={onCancel}
+      onClose={() => onClose(hasDeleted.current)}
+      aria-labelledby="dialog-title"
+    >
       <form onSubmit={onSubmit}>
         <h2 id="dialog-title">Delete keys by pattern</h2>
         <p class="muted">
-          Keys of {type === '' ? 'all types' : `the type ${KINDS.get(type)?.label}`} in db{db}, on{' '}
-          {live.place}. They are counted first.
+          Keys of {type === '' ? 'all types' : `the type ${KINDS.get(type)?.label}`} in db{db}
+          {deletion?.place && `, on ${deletion.place}`}. They are counted first.
         </p>
         <div class="field">
           <label for="pattern">Pattern</label>
@@ -68,7 +85,7 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
           />
         </div>
         {deletion && <Progress deletion={deletion} />}
-        {deletion?.gap && <p class="notice warn">{deletion.gap}</p>}
+        <Gap text={deletion?.gap} />
         <Problem error={deletion?.error} />
         <div class="tools">
           {isRunning ? (
@@ -97,27 +114,40 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
   );
 }
 
+function outcomeOf(deletion: Deletion): Outcome {
+  const { deleted, done, found, gap, isPartial, isStopped, rejected, state, unknown } = deletion;
+  const progress = `Deleted ${count(deleted)} of ${counted(found.size, 'key')}.`;
+  if (state === 'deleting') {
+    const stopping = isStopped ? ' Stopping after the keys that were already sent.' : '';
+    return { tone: 'plain', text: progress + stopping };
+  }
+  const gone = done - deleted - rejected;
+  const text = [
+    done < found.size ? `Stopped. ${progress}` : progress,
+    unknown > 0 && `${counted(unknown, 'more key')} got no reply, and may have been deleted.`,
+    gone > 0 && `Already deleted: ${count(gone)}.`,
+    rejected > 0 && `Rejected: ${count(rejected)}.`,
+    (gap || isPartial) && 'Not all keys were scanned, so more may match.',
+  ];
+  const isComplete = deleted + gone === found.size && !gap && !isPartial;
+  return { tone: isComplete ? 'good' : 'warn', text: text.filter(Boolean).join(' ') };
+}
+
 function Progress({ deletion }: { deletion: Deletion }) {
-  const { deleted, done, found, isPartial, refused, state, total, visited } = deletion;
+  const { done, found, isPartial, state, total, visited } = deletion;
   const names = found.values();
   const examples = Array.from(
     { length: Math.min(EXAMPLES, found.size) },
     () => `${names.next().value}`,
   );
   const matches = `${counted(found.size, 'key')} ${found.size === 1 ? 'matches' : 'match'}`;
-  const progress = `Deleted ${count(deleted)} of ${counted(found.size, 'key')}.`;
-  const gone = done - deleted - refused;
   const text = {
     counting: `${matches} so far.`,
     counted: isPartial
       ? `${matches} so far. The scan has not finished, so there may be more.`
       : `${matches}.`,
-    deleting: progress,
-    ended: [
-      done < found.size ? `Stopped. ${progress}` : progress,
-      gone > 0 ? ` Already deleted: ${count(gone)}.` : '',
-      refused > 0 ? ` Refused: ${count(refused)}.` : '',
-    ].join(''),
+    deleting: outcomeOf(deletion).text,
+    ended: outcomeOf(deletion).text,
   }[state];
   return (
     <div class="preview progress">

@@ -1,7 +1,6 @@
 /** The dialogs that change a key. */
 
-import type { FormInput } from '../../components/form-dialog.js';
-import type { Change } from '../../data/changes.js';
+import type { Form, FormInput } from '../../components/form-dialog.js';
 import {
   addElement,
   createKey,
@@ -13,16 +12,6 @@ import {
 import { indentedJson } from '../../data/text.js';
 import type { KeyFacts, Row, Shown } from '../../data/values.js';
 
-/** A form, without the way to run it. */
-export interface KeyForm {
-  readonly title: string;
-  readonly inputs: readonly FormInput[];
-  readonly action: string;
-  readonly isDestructive?: boolean;
-  readonly fallback?: { readonly action: string; readonly plan: Change };
-  plan(values: string[]): Change;
-}
-
 function inputOf(label: string, value = ''): FormInput {
   return {
     label,
@@ -32,43 +21,42 @@ function inputOf(label: string, value = ''): FormInput {
   };
 }
 
-export const newKeyForm = (kind: EditableKind): KeyForm => ({
+export const newKeyForm = (kind: EditableKind): Form => ({
   title: 'New key',
   inputs: ['Key', ...kind.inputs].map((label) => inputOf(label)),
   action: 'Create',
   plan: ([key = '', ...values]) => createKey(key, kind, values),
 });
 
-export const deleteForm = (key: string, shown: Shown): KeyForm => ({
-  title: 'Delete this key?',
+/** @param shown - What the key must still be. Undefined for a user who may not run that check. */
+export const deleteForm = (key: string, shown: Shown | undefined): Form => ({
+  title: shown ? 'Delete this key?' : 'Delete this key, even if it has changed meanwhile?',
   inputs: [],
   action: 'Delete',
   isDestructive: true,
-  fallback: { action: 'Delete anyway', plan: deleteKey(key) },
   plan: () => deleteKey(key, shown),
 });
 
-export const renameForm = (key: string): KeyForm => ({
+export const renameForm = (key: string): Form => ({
   title: 'Rename',
   inputs: [inputOf('New name', key)],
   action: 'Rename',
   plan: ([name = '']) => renameKey(key, name),
 });
 
-export const expiryForm = (key: string, { expiresAtMs, ttlMs }: KeyFacts): KeyForm => ({
-  title: 'Time to live',
-  inputs: [
-    {
-      label: 'Seconds, or empty for no expiry',
-      value: ttlMs < 0 ? '' : `${Math.ceil(ttlMs / 1000)}`,
-      isNumber: true,
-    },
-  ],
-  action: 'Save',
-  plan: ([seconds = '']) => expireKey(key, seconds, expiresAtMs ?? -1),
-});
+export function expiryForm(key: string, { expiresAtMs, ttlMs }: KeyFacts): Form {
+  const value = ttlMs < 0 ? '' : `${Math.ceil(ttlMs / 1000)}`;
+  return {
+    title: 'Time to live',
+    inputs: [{ label: 'Seconds, or empty for no expiry', value, isNumber: true }],
+    action: 'Save',
+    // Time has passed since `value` was read, so writing it back would extend the key's life.
+    plan: ([seconds = '']) =>
+      seconds.trim() === value ? { key, requests: [] } : expireKey(key, seconds, expiresAtMs ?? -1),
+  };
+}
 
-export const addForm = (key: string, type: string, kind: EditableKind): KeyForm => ({
+export const addForm = (key: string, type: string, kind: EditableKind): Form => ({
   title: `Add ${kind.unit}`,
   inputs: kind.inputs.map((label) => inputOf(label)),
   action: 'Add',
@@ -76,7 +64,7 @@ export const addForm = (key: string, type: string, kind: EditableKind): KeyForm 
 });
 
 /** Null for a type whose elements cannot be changed. */
-export function editForm(key: string, kind: EditableKind, row: Row): KeyForm | null {
+export function editForm(key: string, kind: EditableKind, row: Row): Form | null {
   const { edit, editedCell = 0 } = kind;
   if (edit === undefined) return null;
   const label = kind.columns[editedCell] ?? kind.inputs[0] ?? '';
@@ -89,7 +77,7 @@ export function editForm(key: string, kind: EditableKind, row: Row): KeyForm | n
   };
 }
 
-export function removeForm(key: string, { remove }: EditableKind, row: Row): KeyForm | null {
+export function removeForm(key: string, { remove }: EditableKind, row: Row): Form | null {
   if (remove === undefined) return null;
   const plan = () => remove(key, row);
   return { title: 'Remove this?', inputs: [], action: 'Remove', isDestructive: true, plan };

@@ -21,12 +21,12 @@ const FIRST_PENDING = 10;
 export function Groups(props: GroupsProps) {
   const { db, live, name, revision } = props;
   const read = () => live.run(db, name, () => readGroups(name));
-  const { error, value: groups = [] } = useLoad(read, [], POLL_MS, [revision]);
+  const { value: groups = [], ...status } = useLoad(read, [], POLL_MS, [revision]);
   const [chosen, choose] = useState<string | null>(null);
   const group = groups.find((one) => one.name === chosen) ?? groups[0];
   return (
     <>
-      <Problem error={error} />
+      <Problem {...status} />
       {group && (
         <>
           <h3>Consumer groups</h3>
@@ -67,16 +67,16 @@ function NameCell(props: { name: string; isChosen: boolean; onClick(): void }) {
 }
 
 function GroupView({ db, group, live, name, revision }: GroupsProps & { group: GroupInfo }) {
-  const [consumer, setConsumer] = useState<string | null>(null);
+  const [chosen, setConsumer] = useState<string | null>(null);
   const [limit, setLimit] = useState(FIRST_PENDING);
-  const read = () => live.run(db, name, () => readGroup(name, group.name, limit, consumer));
-  const { error, value } = useLoad(read, [], POLL_MS, [revision, limit, consumer]);
-  if (value === undefined) return <Problem error={error} />;
-  const { consumers, pending } = value;
+  const read = () => live.run(db, name, () => readGroup(name, group.name, limit, chosen));
+  const { value, ...status } = useLoad(read, [], POLL_MS, [revision, limit, chosen]);
+  if (value === undefined) return <Problem {...status} />;
+  const { consumer, consumers, pending } = value;
   const all = consumers.find((one) => one.name === consumer)?.pending ?? group.pending;
   return (
     <>
-      <Problem error={error} />
+      <Problem {...status} />
       <h3>
         {consumers.length > 0 ? 'Consumers' : 'No consumers'} of <Bytes of={group.name} />
       </h3>
@@ -100,6 +100,11 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
             </tr>
           ))}
         </Table>
+      )}
+      {pending.length === 0 && consumer !== null && (
+        <h3>
+          No pending entries of <Bytes of={consumer} />
+        </h3>
       )}
       {pending.length > 0 && (
         <>

@@ -1,20 +1,20 @@
 /** One key: its facts, its value, and what can be done to it. */
 import { useState } from 'preact/hooks';
-import { Bytes, Empty, Problem, TypeTag } from '../../components/basics.js';
-import { LongBytes } from '../../components/content.js';
+import { Bytes, Empty, Gap, Problem, TypeTag } from '../../components/basics.js';
+import { LongBytes, WorkButton } from '../../components/content.js';
 import { FilterInput } from '../../components/filter-input.js';
-import { FormDialog } from '../../components/form-dialog.js';
+import { type Form, FormDialog } from '../../components/form-dialog.js';
 import { linkTo, useLoad } from '../../components/hooks.js';
 import { Icon, IconButton } from '../../components/icons.js';
 import { TOO_LARGE } from '../../connection/channel.js';
 import type { KeySource } from '../../connection/key-source.js';
-import { applyChange, type Change } from '../../data/changes.js';
-import { KINDS } from '../../data/edits.js';
+import type { Change } from '../../data/changes.js';
+import { type KeyKind, KINDS } from '../../data/edits.js';
 import { ALL } from '../../data/filter.js';
-import { counted, duration, size } from '../../data/format.js';
-import type { AllowedActions } from '../../data/rights.js';
+import { counted, duration, size, timeOfDay } from '../../data/format.js';
+import { type AllowedActions, changesOfKey } from '../../data/rights.js';
 import { type KeyFacts, readWhole, type Shown, type Value } from '../../data/values.js';
-import { deleteForm, expiryForm, type KeyForm, renameForm } from './forms.js';
+import { deleteForm, expiryForm, renameForm } from './forms.js';
 import { Groups } from './groups.js';
 import { useKey } from './use-key.js';
 import { ValueView } from './value-view.js';
@@ -34,20 +34,21 @@ const MAX_TITLE_BYTES = 1000;
 
 export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
   const { live } = source;
-  const [form, setForm] = useState<KeyForm | null>(null);
+  const [form, setForm] = useState<Form | null>(null);
   const key = useKey(source, db, name, revision);
   const { again, error, facts, reload, value } = key;
   const type = facts?.type ?? 'none';
   const kind = KINDS.get(type);
-  const readRights = async () => (type === 'none' ? undefined : live?.rightsOfKey(db, name, type));
-  const rights = useLoad(readRights, [type], undefined, [revision]).value ?? NO_RIGHTS;
-  const run = async (change: Change) => {
-    await live?.run(db, name, () => applyChange(change));
-    const [command, , newName] = change.requests[0] ?? [];
-    const { type } = await source.facts(db, name);
-    if (type === 'none') onGone(command === 'RENAMENX' ? `${newName}` : undefined);
-    else reload();
+  const readRights = async () =>
+    type === 'none' ? undefined : live?.allowed(db, name, changesOfKey(name, type));
+  const allowed = useLoad(readRights, [type], undefined, [revision]);
+  const rights = allowed.value ?? NO_RIGHTS;
+  const onChange = ({ requests }: Change, isDone: boolean) => {
+    const [command, , newName] = requests[0] ?? [];
+    if (!isDone) reload();
+    else key.reloadOr(() => onGone(command === 'RENAMENX' ? `${newName}` : undefined));
   };
+  const readFacts = () => source.facts(db, name).finally(reload);
   const whole =
     live && ((field?: string) => live.run(db, name, () => readWhole(name, type, field), true));
   return (
@@ -68,7 +69,11 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
           <div class="tools">
             <IconButton icon="reload" label="Reload the key" onClick={reload} />
             {facts && (value || error) && (
-              <KeyTools name={name} shown={{ facts, value, again }} rights={rights} ask={setForm} />
+              <KeyTools
+                {...{ name, readFacts, rights }}
+                shown={{ facts, value, again }}
+                ask={setForm}
+              />
             )}
           </div>
         )}
@@ -78,8 +83,12 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
           <LongBytes of={name} name="Full key name" />
         </div>
       )}
-      {facts && type !== 'none' && <KeyLine facts={facts} value={value} />}
-      <Problem error={error} />
+      {facts && type !== 'none' && (
+        <KeyLine facts={facts} value={value} atMs={live && key.factsAtMs} />
+      )}
+      <Problem error={error} atMs={error !== TOO_LARGE && value ? key.atMs : undefined} />
+      {!error && <Problem error={allowed.error} missing="The buttons for changes" />}
+      <Gap text={value?.gap} />
       {error === TOO_LARGE && (
         <div class="value-tools">
           <button type="button" onClick={key.loadLarge}>
@@ -96,29 +105,7 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
       {live && type === 'stream' && value && value.notes.length > 0 && (
         <Groups live={live} db={db} name={name} revision={value} />
       )}
-      {live && kind?.isFiltered && (
-        <div class="value-tools">
-          <FilterInput
-            label={`Filter ${kind.unit}s`}
-            placeholder={`Filter ${kind.unit}s: text, or a*`}
-            onChange={key.setFilter}
-          />
-          {value && key.filter !== ALL && (
-            <span class="muted" role="status">
-              {counted(value.rows.length, kind.unit)} found{value.next !== null && ' so far'}
-            </span>
-          )}
-        </div>
-      )}
-      {live && kind?.hasLookup && (
-        <div class="value-tools">
-          <FilterInput
-            label="Look up an item"
-            placeholder="Look up an item"
-            onChange={key.setFilter}
-          />
-        </div>
-      )}
+      {live && kind && <ElementFilter kind={kind} loaded={key} />}
       {value && kind && <ValueView {...{ kind, name, rights, type, value, whole }} ask={setForm} />}
       {value && value.next !== null && (
         <div class="value-tools">
@@ -135,25 +122,49 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
           {!live && <span class="muted">The report includes only this part.</span>}
         </div>
       )}
-      {form && <FormDialog form={{ ...form, run }} onClose={() => setForm(null)} />}
+      {form && live && (
+        <FormDialog
+          {...{ form, onChange }}
+          apply={(change, write) => live.apply(db, change, write)}
+          onClose={() => setForm(null)}
+        />
+      )}
     </div>
   );
 }
 
-function KeyLine({
-  facts: { bytes, ttlMs, type },
-  value,
-}: {
-  facts: KeyFacts;
-  value: Value | undefined;
-}) {
+function ElementFilter({ kind, loaded }: { kind: KeyKind; loaded: ReturnType<typeof useKey> }) {
+  const { filter, setFilter, value } = loaded;
+  if (!kind.isFiltered && !kind.hasLookup) return null;
+  const label = kind.hasLookup ? 'Look up an item' : `Filter ${kind.unit}s`;
+  return (
+    <div class="value-tools">
+      <FilterInput
+        label={label}
+        placeholder={kind.hasLookup ? label : `${label}: text, or a*`}
+        onChange={setFilter}
+      />
+      {kind.isFiltered && value && filter !== ALL && (
+        <span class="muted" role="status">
+          {counted(value.rows.length, kind.unit)} found{value.next !== null && ' so far'}
+        </span>
+      )}
+    </div>
+  );
+}
+
+/** @param atMs - When the facts were read from a server. */
+function KeyLine(props: { facts: KeyFacts; value: Value | undefined; atMs: number | undefined }) {
+  const { atMs, facts, value } = props;
+  const { bytes, ttlMs, type } = facts;
   const unit = KINDS.get(type)?.unit;
   return (
     <p class="key-line">
       <TypeTag type={type} />
       {value && unit && <span>{counted(value.length, unit)}</span>}
-      {bytes !== null && <span>{size(bytes)} in memory</span>}
+      <span>{bytes === null ? 'memory usage unknown' : `${size(bytes)} in memory`}</span>
       <span>{ttlMs < 0 ? 'no expiry' : `expires in ${duration(ttlMs)}`}</span>
+      {ttlMs >= 0 && atMs && <span>as of {timeOfDay(atMs)}</span>}
     </p>
   );
 }
@@ -162,23 +173,27 @@ function KeyTools(props: {
   name: string;
   shown: Shown;
   rights: AllowedActions;
-  ask(form: KeyForm): void;
+  readFacts(): Promise<KeyFacts>;
+  ask(form: Form): void;
 }) {
-  const { ask, name, rights, shown } = props;
-  const tools = [
-    ['expire', 'Expiry', () => expiryForm(name, shown.facts)],
-    ['rename', 'Rename', () => renameForm(name)],
-    ['delete', 'Delete', () => deleteForm(name, shown)],
-  ] as const;
+  const { ask, name, readFacts, rights, shown } = props;
   return (
     <>
-      {tools.map(
-        ([action, text, formOf]) =>
-          rights.has(action) && (
-            <button key={action} type="button" onClick={() => ask(formOf())}>
-              {text}
-            </button>
-          ),
+      {rights.has('expire') && (
+        <WorkButton work={async () => ask(expiryForm(name, await readFacts()))}>Expiry</WorkButton>
+      )}
+      {rights.has('rename') && (
+        <button type="button" onClick={() => ask(renameForm(name))}>
+          Rename
+        </button>
+      )}
+      {rights.has('unlink') && (
+        <button
+          type="button"
+          onClick={() => ask(deleteForm(name, rights.has('delete') ? shown : undefined))}
+        >
+          Delete
+        </button>
       )}
     </>
   );

@@ -1,22 +1,22 @@
 /** The Keys page: the tree beside the selected key. */
 
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { Bar, Empty, KeyLink, Problem, Scroller } from '../../components/basics.js';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { Bar, Empty, Gap, KeyLink, Problem, Scroller } from '../../components/basics.js';
 import { DatabaseChoice } from '../../components/database-choice.js';
 import { FilterInput } from '../../components/filter-input.js';
 import { FormDialog } from '../../components/form-dialog.js';
-import { linkTo, useLoad } from '../../components/hooks.js';
+import { linkTo } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
-import type { KeySource } from '../../connection/key-source.js';
-import { applyChange, type Change } from '../../data/changes.js';
-import { type EditableKind, isEditable, KINDS } from '../../data/edits.js';
-import { ALL } from '../../data/filter.js';
+import type { KeySource, LiveSource } from '../../connection/key-source.js';
+import { type EditableKind, KINDS } from '../../data/edits.js';
+import { ALL, narrowestPattern } from '../../data/filter.js';
 import { count, counted } from '../../data/format.js';
 import { REDIS_TYPES } from '../../data/values.js';
 import { DeleteKeys } from './delete-keys.js';
 import { newKeyForm } from './forms.js';
 import { KeyView } from './key-view.js';
 import { Tree } from './tree.js';
+import { useRights } from './use-rights.js';
 import { type Scan, useScan } from './use-scan.js';
 
 interface KeysProps {
@@ -26,6 +26,8 @@ interface KeysProps {
   /** Changes when the data may have changed. */
   readonly revision?: number;
 }
+
+const TYPES = [...KINDS.keys()].filter((type) => !REDIS_TYPES.has(type));
 
 export function KeysPage({ db, revision: writes = 0, selected, source }: KeysProps) {
   const { live } = source;
@@ -39,7 +41,7 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
   useEffect(() => setDialog(null), [db]);
   const scan = useScan(source, db, filter, type, round + revision);
   const opened = useMemo(() => new Map<string, boolean>(), [db]);
-  const rights = useRights(source, scan, selected);
+  const { creatable, error, mayDelete } = useRights(source, scan, selected, round + writes);
   const again = () => setRound((old) => old + 1);
   const show = (name: string) => {
     again();
@@ -50,10 +52,6 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
     if (filter.test(selected ?? '')) scan.root.remove(selected ?? '');
     if (scan.exact === selected) scan.exact = undefined;
     location.hash = linkTo('keys', db);
-  };
-  const create = async (change: Change) => {
-    await live?.run(db, change.key, () => applyChange(change));
-    show(change.key);
   };
   const open = (kind: 'new' | 'delete') => () => setDialog({ kind, db });
   const shownDialog = dialog?.db === db ? dialog.kind : null;
@@ -68,38 +66,31 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
             placeholder="Text, or user:*"
             onChange={(filter, text) => setFilter({ filter, text })}
           />
-          <select aria-label="Type" onChange={({ currentTarget }) => setType(currentTarget.value)}>
-            <option value="">All types</option>
-            <TypeOptions />
-          </select>
+          <TypeChoice onChange={setType} />
         </div>
         <div class="status">
           <ScanStatus scan={scan} />
           {live && (
             <span class="tools">
               <IconButton icon="reload" label="Scan again" onClick={again} />
-              {rights?.has('delete') && (
+              {mayDelete && (
                 <IconButton icon="remove" label="Delete by pattern" onClick={open('delete')} />
               )}
-              {rights?.has('add') && (
+              {creatable.length > 0 && (
                 <IconButton icon="plus" label="New key" onClick={open('new')} />
               )}
             </span>
           )}
         </div>
         <Problem error={scan.error} />
-        {scan.databases?.gap && <p class="notice warn">{scan.databases.gap}</p>}
-        {scan.exact !== undefined && scan.root.count > 1 && (
-          <p class="exact">
-            <span class="muted">Exactly </span>
-            <KeyLink db={db} name={scan.exact} />
-          </p>
-        )}
+        {!scan.error && <Problem error={error} missing="The buttons for changes" />}
+        <Gap text={scan.databases?.gap} />
+        <ExactMatch scan={scan} />
         {scan.root.count > 0 && (
           <Tree source={source} scan={scan} selected={selected} opened={opened} />
         )}
         {scan.root.count === 0 && scan.state === 'done' && (
-          <NoKeys scan={scan} onCreate={rights?.has('add') ? open('new') : undefined} />
+          <NoKeys scan={scan} onCreate={creatable.length > 0 ? open('new') : undefined} />
         )}
       </div>
       <Scroller label="Selected key" class="detail">
@@ -113,11 +104,18 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
           />
         )}
       </Scroller>
-      {shownDialog === 'new' && <NewKey create={create} onClose={() => setDialog(null)} />}
+      {shownDialog === 'new' && live && (
+        <NewKey
+          {...{ db, live }}
+          types={creatable}
+          onChange={(name, isDone) => (isDone ? show(name) : again())}
+          onClose={() => setDialog(null)}
+        />
+      )}
       {shownDialog === 'delete' && live && (
         <DeleteKeys
           {...{ db, live, type }}
-          pattern={text === '' || /[*?[\\]/.test(text) ? text : `*${text}*`}
+          pattern={narrowestPattern(text, scan.exact)}
           onClose={(hasDeleted) => {
             setDialog(null);
             if (hasDeleted) setDeletions(deletions + 1);
@@ -128,19 +126,14 @@ export function KeysPage({ db, revision: writes = 0, selected, source }: KeysPro
   );
 }
 
-/** Asks once the scan has found a key to ask about. Until there is an answer, the last one holds. */
-function useRights(
-  { live }: KeySource,
-  { query, root, state }: Scan,
-  selected: string | undefined,
-) {
-  const hasSample = root.count > 0 || state !== 'running';
-  const read = async () =>
-    hasSample ? live?.rightsOfDatabase(query.db, selected ?? root.anyKey ?? '') : undefined;
-  const { value } = useLoad(read, [query.db, hasSample, selected]);
-  const last = useRef(value);
-  last.current = value ?? last.current;
-  return last.current;
+function ExactMatch({ scan: { exact, query, root } }: { scan: Scan }) {
+  if (exact === undefined || root.count < 2) return null;
+  return (
+    <p class="exact">
+      <span class="muted">Exactly </span>
+      <KeyLink db={query.db} name={exact} />
+    </p>
+  );
 }
 
 function NoKeys({
@@ -163,16 +156,23 @@ function NoKeys({
   );
 }
 
-function TypeOptions({ isForNewKey }: { isForNewKey?: boolean }) {
+function TypeChoice({ onChange }: { onChange(type: string): void }) {
+  return (
+    <select aria-label="Type" onChange={({ currentTarget }) => onChange(currentTarget.value)}>
+      <option value="">All types</option>
+      <TypeOptions of={TYPES} />
+    </select>
+  );
+}
+
+function TypeOptions({ of }: { of: readonly string[] }) {
   return (
     <>
-      {[...KINDS]
-        .filter(([type, kind]) => !REDIS_TYPES.has(type) && (!isForNewKey || isEditable(kind)))
-        .map(([type, { label }]) => (
-          <option key={type} value={type}>
-            {label}
-          </option>
-        ))}
+      {of.map((type) => (
+        <option key={type} value={type}>
+          {KINDS.get(type)?.label}
+        </option>
+      ))}
     </>
   );
 }
@@ -198,17 +198,26 @@ function ScanStatus({ scan }: { scan: Scan }) {
   return <output>{state === 'done' ? found : `Stopped after ${progress}`}</output>;
 }
 
-function NewKey(props: { create(change: Change): Promise<void>; onClose(): void }) {
-  const [type, setType] = useState('string');
+function NewKey(props: {
+  live: LiveSource;
+  db: number;
+  types: readonly string[];
+  onChange(name: string, isDone: boolean): void;
+  onClose(): void;
+}) {
+  const [types] = useState(props.types);
+  const [type, setType] = useState(`${types[0]}`);
   return (
     <FormDialog
-      form={{ ...newKeyForm(KINDS.get(type) as EditableKind), run: props.create }}
+      form={newKeyForm(KINDS.get(type) as EditableKind)}
+      apply={(change, write) => props.live.apply(props.db, change, write)}
+      onChange={({ key }, isDone) => props.onChange(key, isDone)}
       onClose={props.onClose}
     >
       <div class="field">
         <label for="new-type">Type</label>
         <select id="new-type" onChange={({ currentTarget }) => setType(currentTarget.value)}>
-          <TypeOptions isForNewKey />
+          <TypeOptions of={types} />
         </select>
       </div>
     </FormDialog>

@@ -1,6 +1,6 @@
 /** The tree of keys. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { Bytes, TypeTag } from '../../components/basics.js';
+import { Bytes, Problem, TypeTag } from '../../components/basics.js';
 import { linkTo, moveFocus, useRedraw } from '../../components/hooks.js';
 import { Icon } from '../../components/icons.js';
 import type { KeySource } from '../../connection/key-source.js';
@@ -30,7 +30,7 @@ export function Tree({ opened, scan, selected, source }: TreeProps) {
   const [focused, setFocused] = useState('');
   useRevealed(selected, opened, box);
   const rows = treeRows(root, ({ prefix }: Folder) => opened.get(prefix) ?? root.count <= FEW_KEYS);
-  const types = useVisibleTypes(source, scan, rows, box);
+  const { error, types } = useVisibleTypes(source, scan, rows, box);
   const tabStop = rows.find((row) => idOf(row) === focused) ?? rows[0];
   const activate = (row: TreeRow) => {
     if (row.kind === 'key') location.hash = linkTo('keys', query.db, row.name);
@@ -49,31 +49,34 @@ export function Tree({ opened, scan, selected, source }: TreeProps) {
     else items[rows.findLastIndex((one, i) => i < at && one.depth < (row?.depth ?? 0))]?.focus();
   };
   return (
-    <div
-      class="tree"
-      role="tree"
-      aria-label="Keys"
-      ref={box}
-      onKeyDown={onKeyDown}
-      onScroll={redraw}
-    >
-      {rows.map((row) => (
-        <button
-          key={idOf(row)}
-          type="button"
-          role="treeitem"
-          aria-level={row.depth + 1}
-          aria-expanded={row.kind === 'folder' ? row.isOpen : undefined}
-          aria-selected={row.kind === 'key' && row.name === selected}
-          tabIndex={row === tabStop ? 0 : -1}
-          style={{ '--depth': row.depth }}
-          onFocus={() => setFocused(idOf(row))}
-          onClick={() => activate(row)}
-        >
-          <RowContent row={row} type={types.get(row.name)} isRunning={scan.state === 'running'} />
-        </button>
-      ))}
-    </div>
+    <>
+      <Problem error={error} missing="Some types" />
+      <div
+        class="tree"
+        role="tree"
+        aria-label="Keys"
+        ref={box}
+        onKeyDown={onKeyDown}
+        onScroll={redraw}
+      >
+        {rows.map((row) => (
+          <button
+            key={idOf(row)}
+            type="button"
+            role="treeitem"
+            aria-level={row.depth + 1}
+            aria-expanded={row.kind === 'folder' ? row.isOpen : undefined}
+            aria-selected={row.kind === 'key' && row.name === selected}
+            tabIndex={row === tabStop ? 0 : -1}
+            style={{ '--depth': row.depth }}
+            onFocus={() => setFocused(idOf(row))}
+            onClick={() => activate(row)}
+          >
+            <RowContent row={row} type={types.get(row.name)} isRunning={scan.state === 'running'} />
+          </button>
+        ))}
+      </div>
+    </>
   );
 }
 
@@ -114,7 +117,14 @@ function RowContent(props: { row: TreeRow; type: string | null | undefined; isRu
 /** Asks only for the keys in view, because TYPE counts as a hit. */
 function useVisibleTypes(source: KeySource, scan: Scan, rows: readonly TreeRow[], box: Box) {
   const redraw = useRedraw();
-  const types = useMemo(() => new Map<string, string | null | undefined>(), [scan]);
+  const state = useMemo(
+    () => ({
+      types: new Map<string, string | null | undefined>(),
+      error: undefined as Error | undefined,
+    }),
+    [scan],
+  );
+  const { types } = state;
   useEffect(() => {
     const { clientHeight = 0, firstElementChild, scrollTop = 0 } = box.current ?? {};
     const rowHeight = firstElementChild?.clientHeight || Number.POSITIVE_INFINITY;
@@ -128,8 +138,10 @@ function useVisibleTypes(source: KeySource, scan: Scan, rows: readonly TreeRow[]
       for (const [i, key] of keys.entries()) types.set(key, found[i]);
       redraw();
     };
-    // After a failure the rows have no tag. The top bar reports a lost connection.
-    source.types(scan.query.db, keys).then(learn, () => {});
+    source.types(scan.query.db, keys).then(learn, (error) => {
+      state.error = error;
+      redraw();
+    });
   });
-  return types;
+  return state;
 }

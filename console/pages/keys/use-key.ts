@@ -1,5 +1,5 @@
 /** Reads a key for its view: the facts, the first page of the value, and more on request. */
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { useLoad } from '../../components/hooks.js';
 import type { KeySource } from '../../connection/key-source.js';
 import { mayBeEncoded } from '../../data/decoding.js';
@@ -16,7 +16,15 @@ export function useKey(source: KeySource, db: number, name: string, revision: nu
   /** Whether the user has asked for a value of any size. */
   const [isLarge, setLarge] = useState(false);
   const [round, setRound] = useState(0);
-  const facts = useLoad(() => source.facts(db, name), [], undefined, [revision, round]);
+  const reload = () => setRound((old) => old + 1);
+  const ifGone = useRef<(() => void) | null>(null);
+  const readFacts = async () => ({ onGone: ifGone.current, ...(await source.facts(db, name)) });
+  const facts = useLoad(readFacts, [], undefined, [revision, round]);
+  useEffect(() => {
+    const { onGone, type } = facts.value ?? {};
+    if (onGone === ifGone.current) ifGone.current = null;
+    if (type === 'none') onGone?.();
+  }, [facts.value]);
   const type = facts.value?.type;
   const shown = useMemo(() => ({ pages: 1, before: null as Value | null }), [type, filter]);
 
@@ -36,7 +44,9 @@ export function useKey(source: KeySource, db: number, name: string, revision: nu
   const value = useLoad(load, [shown], undefined, [revision, round, isLarge]);
   return {
     facts: facts.value,
+    factsAtMs: facts.atMs,
     value: value.value,
+    atMs: value.atMs,
     error: facts.error ?? value.error,
     filter,
     setFilter,
@@ -46,6 +56,11 @@ export function useKey(source: KeySource, db: number, name: string, revision: nu
       value.reload();
     },
     loadLarge: () => setLarge(true),
-    reload: () => setRound((old) => old + 1),
+    reload,
+    /** Reads the key again, and calls `onGone` if it no longer exists. */
+    reloadOr(onGone: () => void) {
+      ifGone.current = onGone;
+      reload();
+    },
   };
 }

@@ -41,8 +41,9 @@ export class Scan {
     const match = query.match === '*' ? `${literalGlob(folder.prefix)}*` : query.match;
     Object.assign(this, { state: 'running', visited: 0, error: undefined });
     try {
-      this.databases = await source.databases();
-      for await (const { keys, visited } of source.scan({ ...query, match })) {
+      const databases = await source.databases();
+      if (this.number === number) this.databases = databases;
+      for await (const { keys, visited } of databases.scan({ ...query, match })) {
         if (this.number !== number) return;
         for (const key of keys) {
           if (!key.startsWith(folder.prefix) || !filter.test(key)) continue;

@@ -11,6 +11,7 @@ import {
   saveFile,
   WorkButton,
 } from '../../components/content.js';
+import type { Form } from '../../components/form-dialog.js';
 import { Icon, IconButton } from '../../components/icons.js';
 import { isEditable, type KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
@@ -20,7 +21,7 @@ import type { AllowedActions } from '../../data/rights.js';
 import { dateOfId } from '../../data/streams.js';
 import { textOf } from '../../data/text.js';
 import type { Row, Value } from '../../data/values.js';
-import { addForm, editForm, type KeyForm, removeForm } from './forms.js';
+import { addForm, editForm, removeForm } from './forms.js';
 
 interface ValueProps {
   readonly name: string;
@@ -29,7 +30,7 @@ interface ValueProps {
   readonly value: Value;
   readonly rights: AllowedActions;
   /** Opens a dialog. */
-  readonly ask: (form: KeyForm | null) => void;
+  readonly ask: (form: Form | null) => void;
   /** Reads the whole string or document, or the value of a field. Undefined in a report. */
   readonly whole: ((field?: string) => Promise<string>) | undefined;
 }

@@ -1,40 +1,44 @@
 /** A query on an index, with its hits and its explanation. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { Empty, KeyLink, Problem, Table } from '../../components/basics.js';
 import { Pairs } from '../../components/content.js';
-import { useLoad } from '../../components/hooks.js';
+import { linkTo, useLoad, useRoute } from '../../components/hooks.js';
 import type { ServerNode } from '../../connection/session.js';
 import { count, counted } from '../../data/format.js';
-import { hasLimit, PAGE_HITS, runQuery } from '../../data/indexes.js';
+import { runQuery } from '../../data/indexes.js';
 import { bytesOfText, textOf, wordsOf } from '../../data/text.js';
 
-interface Asked {
-  readonly query: string;
-  /** Null when a quote is not closed. */
-  readonly options: readonly string[] | null;
-  readonly first: number;
-}
-
+/** The query is a part of the address, `#search/db/index/query/options/first`, so that going back shows it again. */
 export function Query(props: { node: ServerNode; db: number; index: string; revision: number }) {
   const { db, index, node, revision } = props;
-  const [asked, ask] = useState<Asked | null>(null);
+  const [page, routeDb, routeIndex, ...asked] = useRoute();
+  const isOwn = page === 'search' && Number(routeDb) === db && routeIndex === index;
+  const [query, options = '', from] = isOwn ? asked : [];
   const run = async () => {
-    if (asked === null) return undefined;
-    if (asked.options === null) throw new Error('A quote in the options is not closed.');
-    return node.values.run(runQuery(index, asked.query, asked.options, asked.first), db);
+    if (query === undefined) return undefined;
+    const words = wordsOf(options);
+    if (words === null) throw new Error('A quote in the options is not closed.');
+    const text = bytesOfText(query.trim() || '*');
+    return node.values.run(runQuery(index, text, words, from ? Number(from) : undefined), db);
   };
-  const { error, value: answer } = useLoad(run, [asked, node], undefined, [revision]);
+  const { value: answer, ...status } = useLoad(run, [query, options, from, node], undefined, [
+    revision,
+  ]);
+  const ask = (...parts: (string | number)[]) => {
+    const link = linkTo('search', db, index, ...parts);
+    if (link === linkTo('search', db, index, ...(isOwn ? asked : []))) status.reload();
+    else location.replace(link);
+  };
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => void (answer && form.current?.scrollIntoView()), [answer === undefined]);
   const onSubmit = (event: Event) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget as HTMLFormElement);
-    const query = bytesOfText(`${data.get('query')}`.trim() || '*');
-    ask({ query, options: wordsOf(`${data.get('options')}`), first: 0 });
+    ask(`${data.get('query')}`, `${data.get('options')}`);
   };
-  const first = asked?.first ?? 0;
-  const isPaged = !hasLimit(asked?.options ?? []) && (answer?.total ?? 0) > PAGE_HITS;
-  const turn = (step: number) => asked && ask({ ...asked, first: first + step });
+  const { first = 0, pageSize = 0, total = 0 } = answer ?? {};
+  const isPaged = pageSize > 0 && (first > 0 || total > pageSize);
+  const turn = (step: number) => ask(query ?? '', options, Math.max(0, first + step));
   const input = {
     type: 'text',
     spellcheck: false,
@@ -46,17 +50,23 @@ export function Query(props: { node: ServerNode; db: number; index: string; revi
       <form class="query" ref={form} onSubmit={onSubmit}>
         <div class="field">
           <label for="query">Query</label>
-          <input id="query" name="query" placeholder="*" {...input} />
+          <input id="query" name="query" defaultValue={query} placeholder="*" {...input} />
         </div>
         <div class="field">
           <label for="options">Options</label>
-          <input id="options" name="options" placeholder="SORTBY field DESC" {...input} />
+          <input
+            id="options"
+            name="options"
+            defaultValue={options}
+            placeholder="SORTBY field DESC"
+            {...input}
+          />
         </div>
         <button type="submit" class="primary">
           Search
         </button>
       </form>
-      <Problem error={error} />
+      <Problem {...status} />
       {answer && (
         <>
           <h3>Explanation</h3>
@@ -82,18 +92,19 @@ export function Query(props: { node: ServerNode; db: number; index: string; revi
           )}
           {isPaged && (
             <div class="value-tools">
-              <button type="button" disabled={first === 0} onClick={() => turn(-PAGE_HITS)}>
+              <button type="button" disabled={first === 0} onClick={() => turn(-pageSize)}>
                 Previous
               </button>
               <button
                 type="button"
-                disabled={first + PAGE_HITS >= answer.total}
-                onClick={() => turn(PAGE_HITS)}
+                disabled={first + pageSize >= total}
+                onClick={() => turn(pageSize)}
               >
                 Next
               </button>
               <span class="muted">
-                {count(first + 1)} to {count(first + answer.hits.length)}
+                {answer.hits.length > 0 &&
+                  `${count(first + 1)} to ${count(first + answer.hits.length)}`}
               </span>
             </div>
           )}

@@ -17,6 +17,7 @@ import type { LiveKeys } from '../../connection/live-keys.js';
 import type { ServerNode } from '../../connection/session.js';
 import { count, percent, size } from '../../data/format.js';
 import { type Index, readIndex, readIndexNames } from '../../data/indexes.js';
+import { isUnknownCommand } from '../../data/replies.js';
 import { textOf } from '../../data/text.js';
 import { Query } from './query.js';
 
@@ -32,8 +33,6 @@ interface SearchProps {
 
 const POLL_MS = 3000;
 
-const isUnknown = (error: Error | undefined) => /^ERR unknown command/.test(error?.message ?? '');
-
 export function SearchPage({ db, isCluster, keys, node, revision, selected }: SearchProps) {
   // Each attempt would count as an error of the server, so the page does not poll without the module.
   const names = useLoad(() => node.values.run(readIndexNames(), db), [node, db], undefined, [
@@ -41,7 +40,7 @@ export function SearchPage({ db, isCluster, keys, node, revision, selected }: Se
   ]);
   const databases = useLoad(() => keys.databases(), [], undefined, [revision]);
   const name = selected ?? names.value?.[0];
-  if (isUnknown(names.error)) {
+  if (isUnknownCommand(names.error)) {
     return (
       <Page title="Search">
         <Empty title="This server has no search module">
@@ -65,7 +64,7 @@ export function SearchPage({ db, isCluster, keys, node, revision, selected }: Se
             <IconButton icon="reload" label="Reload the indexes" onClick={names.reload} />
           </span>
         </div>
-        <Problem error={names.error} />
+        <Problem error={names.error ?? databases.error} />
         {names.value?.length === 0 && (
           <Empty title="This database has no index">
             Run FT.CREATE in the command line to create one.
@@ -95,7 +94,7 @@ export function SearchPage({ db, isCluster, keys, node, revision, selected }: Se
 function IndexView(props: Omit<SearchProps, 'keys' | 'selected'> & { name: string }) {
   const { db, isCluster, name, node, revision } = props;
   const read = () => node.values.run(readIndex(name, isCluster), db);
-  const { error, value: index } = useLoad(read, [node], POLL_MS, [revision]);
+  const { value: index, ...status } = useLoad(read, [node], POLL_MS, [revision]);
   return (
     <div class="key-view">
       <div class="key-head">
@@ -105,12 +104,12 @@ function IndexView(props: Omit<SearchProps, 'keys' | 'selected'> & { name: strin
         <h2>
           <Bytes of={name} max={1000} />
         </h2>
-        {index?.backfill === null && <Badge tone="good">ready</Badge>}
+        {index?.backfill === null && !status.error && <Badge tone="good">ready</Badge>}
         {typeof index?.backfill === 'number' && (
           <Badge tone="warn">indexing, {percent(index.backfill)}</Badge>
         )}
       </div>
-      <Problem error={error} />
+      <Problem {...status} />
       {index && (
         <>
           <Definition index={index} />
