@@ -14,6 +14,7 @@ export class Connection {
   private readonly maxReplyBytes: number;
   private channel: Channel | null = null;
   private db = 0;
+  private isClosed = false;
   /** The latest outage or `close`. It also ends all waiting work, which would otherwise time out piece by piece. */
   private failure: Error | undefined;
   private receive: (reply: Reply | Error, isLost?: true) => void = () => {};
@@ -49,7 +50,9 @@ export class Connection {
     });
   }
 
-  close(): void {
+  /** @param isFinal - Whether it stays closed. */
+  close(isFinal: boolean): void {
+    this.isClosed = isFinal;
     this.failure = new Error('The connection was closed.');
     this.channel?.fail(this.failure);
   }
@@ -57,7 +60,7 @@ export class Connection {
   private inTurn<T>(db: number | undefined, work: () => Promise<T>): Promise<T> {
     const { failure } = this;
     const result = this.last.then(async () => {
-      if (this.failure !== failure) throw this.failure;
+      if (this.isClosed || this.failure !== failure) throw this.failure;
       if (this.channel === null) await this.open();
       if (db !== undefined && db !== this.db) {
         withoutErrors(await this.exchange([['SELECT', db]]));

@@ -83,13 +83,16 @@ export class LiveKeys implements LiveSource {
 
   /** @param missing - The addresses of the primaries that could not be reached. */
   private gapOf(missing: readonly string[]): string {
-    const { home, members, membersError, mode } = this.session;
-    const reason =
-      membersError?.message ?? 'A node must be up, and its console must be listed in http-origins.';
-    if (mode === 'cluster' && members.length === 0) {
-      return `Only the keys of ${this.session.addressOf(home)} are shown. The other nodes of the cluster are not known: ${reason}`;
+    const { consolesError, home, members, membersError } = this.session;
+    if (membersError && members.length === 0) {
+      return `Only the keys of ${this.session.addressOf(home)} are shown. The other nodes of the cluster are not known: ${membersError.message}`;
     }
-    if (missing.length === 0) return '';
+    if (missing.length === 0) {
+      return membersError ? `The keys of new nodes may be missing: ${membersError.message}` : '';
+    }
+    const reason =
+      consolesError?.message ??
+      'A node must be up, and its console must be listed in http-origins.';
     return `The keys of ${counted(missing.length, 'primary')} are not shown: ${missing.join(', ')}. ${reason}`;
   }
 

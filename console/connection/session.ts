@@ -39,9 +39,14 @@ export class ServerNode implements Target {
     this.login = login;
   }
 
-  /** Closes the connections, and forgets what was learned through them. */
-  reset(login: ConsoleLogin | null): void {
-    for (const connection of [this.main, this.values, this.slow, this.writes]) connection.close();
+  close(isFinal: boolean): void {
+    for (const connection of [this.main, this.values, this.slow, this.writes])
+      connection.close(isFinal);
+  }
+
+  /** Forgets what was learned as the old user. */
+  switchTo(login: ConsoleLogin): void {
+    this.close(false);
     this.login = login;
     this.rights = new RightsReader();
     this.samples = new Samples();
@@ -89,8 +94,10 @@ export class Session {
   mode: 'standalone' | 'cluster' | 'sentinel' = 'standalone';
   /** CLUSTER NODES, as last read. */
   members: readonly ClusterNodeInfo[] = [];
-  /** Why members, or their consoles, are not known, if a server has said so. */
+  /** Why they could not be read again. */
   membersError: Error | undefined;
+  /** Why the console of a member is not known, if a server has said so. */
+  consolesError: Error | undefined;
   /** The node that has last told the members. */
   private informant: ServerNode;
   private readonly nodes: readonly ServerNode[];
@@ -118,7 +125,7 @@ export class Session {
 
   /** Goes on as another user. */
   switchTo(login: ConsoleLogin): void {
-    for (const node of this.nodes) node.reset(login);
+    for (const node of this.nodes) node.switchTo(login);
     this.user = login.user;
   }
 
@@ -143,8 +150,9 @@ export class Session {
       (await Promise.any([first, ...others.map(ask)]).catch(() => first));
     this.members = readClusterNodes(`${withoutErrors([reply])[0]}`);
     this.informant = node;
+    this.membersError = undefined;
     if (this.members.every(({ id }) => this.nodeOf(id) !== undefined))
-      this.membersError = undefined;
+      this.consolesError = undefined;
     else await this.identify();
     return this.members;
   }
@@ -156,7 +164,7 @@ export class Session {
       node.id = `${await node.main.call('CLUSTER', 'MYID')}`;
     };
     const all = Promise.all(this.nodes.map((node) => ask(node).catch(errorIn))).then((errors) => {
-      this.membersError = errors.find((error) => error !== undefined);
+      this.consolesError = errors.find((error) => error !== undefined);
       this.identifying = null;
     });
     this.identifying = Promise.race([all, pause(2 * PATIENCE_MS)]);
@@ -189,6 +197,6 @@ export class Session {
   }
 
   close(): void {
-    for (const node of this.nodes) node.reset(null);
+    for (const node of this.nodes) node.close(true);
   }
 }

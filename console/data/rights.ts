@@ -75,7 +75,7 @@ function inertFormOf([name = '', key = '', ...rest]: CommandWords): CommandWords
     SREM: [name, key, ABSENT],
     XDEL: [name, key, ABSENT],
     'TS.DEL': [name, key, ABSENT, ABSENT],
-    CLIENT: [name, key, 'ID', ABSENT],
+    CLIENT: [name, key, 'ID', 0],
     CONFIG: [name, key, rest[0] ?? '', ABSENT],
   }[name];
 }

@@ -28,7 +28,7 @@ export function Nodes({
     <Page title="Nodes">
       <Problem {...status} />
       {isCluster && !status.error && (
-        <Problem error={session.membersError} missing="The figures of some nodes" />
+        <Problem error={session.consolesError} missing="The figures of some nodes" />
       )}
       {groups && isCluster && <Slots groups={groups} />}
       {groups?.length === 0 && (

@@ -84,7 +84,7 @@ t.test('buttons follow the commands that they send, and key patterns', WITH_BROW
   await goTo(page, '#keys');
   await page.getByTitle('Sign in as another user').click();
   await signIn(page, 'part', '');
-  await untilReply(() => call('ACL', 'LOG'), /object,other,username,part/);
+  await untilReply(() => call('ACL', 'LOG'), /multi,object,other,username,part/);
   await shows(page, '[role=tree]', /other no access/);
   t.equal(await page.getByRole('button', { name: /^(New key|Delete)/ }).count(), 0);
   await call('ACL', 'SETUSER', 'part', '~mine:*');

@@ -320,6 +320,32 @@ t.test("a user's permissions are found without a change", async (t) => {
   t.strictSame(server.dump(), { k: { 0: '0' } });
 });
 
+t.test('without MULTI and EVAL, the probes run, and change nothing', async (t) => {
+  const { call, run, server } = await withRunner(t, { modules: ['timeseries'] });
+  const keys = {
+    string: 'SET k 0',
+    set: 'SADD k 0',
+    stream: 'XADD k 0-1 f v',
+    'ts-series': 'TS.ADD k 0 0',
+  };
+  await call('ACL', 'SETUSER', 'default', '-@transaction', '-@scripting');
+  for (const [type, line] of Object.entries(keys)) {
+    await call('FLUSHALL');
+    await call(...line.split(' '));
+    const before = server.dump();
+    const allowed = await run(new RightsReader().allowed(changesOfKey('k', type)));
+    t.strictSame([...allowed], [type === 'string' ? 'edit' : 'remove', 'rename', 'unlink'], type);
+    t.strictSame(server.dump(), before, type);
+  }
+  const other = server.client();
+  await other.call('PING');
+  const kill = { key: '', requests: [['CLIENT', 'KILL', 'ID', 1]] };
+  const set = { key: '', requests: [['CONFIG', 'SET', 'hotkeys-top-k', 5]] };
+  t.strictSame([...(await run(new RightsReader().allowed({ kill, set })))], ['kill', 'set']);
+  t.equal(await other.call('PING'), 'PONG');
+  t.strictSame(await call('CONFIG', 'GET', 'hotkeys-top-k'), ['hotkeys-top-k', '0']);
+});
+
 for (const emulate of ['valkey', 'redis']) {
   t.test(`an index and its hits are read with emulate ${emulate}`, async (t) => {
     const { call, clock, run } = await withRunner(t, { emulate, modules: ['search'] });

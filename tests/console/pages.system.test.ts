@@ -18,6 +18,12 @@ import { freePorts } from '../helpers/ports.js';
 import { startProgram } from '../helpers/program.js';
 import { until, untilReply } from '../helpers/until.js';
 
+/** The reload ends the timers that were started in real time. */
+async function fakeTime(page) {
+  await page.clock.install();
+  await page.reload();
+}
+
 t.test('the program asks for a password, and ACL applies', WITH_BROWSER, async (t) => {
   const { call, url } = await startWithHttp(t);
   await call('MSET', 'ada:1', 'mine', 'bob:1', 'hidden');
@@ -197,7 +203,7 @@ t.test('Keys follows a failover, and says which nodes it is missing', WITH_BROWS
 
 t.test('the figures of a server that hangs are marked as stale', WITH_BROWSER, async (t) => {
   const { call, clock, page } = await openConsole(t, { clock: 'manual' });
-  await page.clock.install();
+  await fakeTime(page);
   await goTo(page, '#nodes');
   await shows(page, '#app', /ready.* primary up/);
   await call('CLIENT', 'PAUSE', 60_000, 'ALL');
@@ -212,7 +218,7 @@ t.test('the figures of a server that hangs are marked as stale', WITH_BROWSER, a
 t.test('in a cluster, the other nodes show that one hangs', WITH_BROWSER, async (t) => {
   const cluster = await startCluster(t, { shards: 2, replicas: 0 });
   const page = await openPage(t, `${(await cluster.console()).url}#nodes`);
-  await page.clock.install();
+  await fakeTime(page);
   await shows(page, 'main', /served.* primary up 0 keys.* primary up 0 keys/);
   await cluster.nodes[0].call('CLIENT', 'PAUSE', 5000, 'ALL');
   const later = () => page.clock.runFor(500).then(() => textIn(page, 'main'));

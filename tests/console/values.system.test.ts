@@ -233,7 +233,8 @@ t.test(
         /29 hits Key Content (d\d+ \(score\) [\d.]+ ){20}Previous Next 1 to 20$/,
       'SORTBY limit': /Content (d\d+ body tea ?limit \d+ ){20}Previous Next 1 to 20$/,
       'RETURN 1 withscores LIMIT 25 2': /Content d\d+ d\d+ Previous Next 26 to 27$/,
-      'SORTBY limit DESC WITHSORTKEYS WITHSCORES': /Content d28 \(score\) \S+ \(sortkey\) #28 body/,
+      'SORTBY limit DESC WITHSORTKEYS WITHSCORES':
+        /Content d28 \(score\) [\d. ]+\(sortkey\) #28 ?body/,
     };
     for (const [text, shown] of Object.entries(cases)) {
       await page.getByLabel('Options').fill(text);

@@ -27,11 +27,18 @@ export function useRights(
       filter.literal,
       ...root.samples.slice(0, MAX_SAMPLES),
     ];
-    for (const key of samples) {
+    let failure: unknown;
+    for (const key of new Set(samples)) {
       if (live === undefined || found()) break;
-      if (key === selected || !known.has(key))
+      if (key !== selected && known.has(key)) continue;
+      try {
         known.set(key, await live.allowed(query.db, key, changesOfDatabase(key)));
+      } catch (error) {
+        // The next key may be on a node that is up.
+        failure ??= error;
+      }
     }
+    if (failure && !found()) throw failure;
     return found();
   };
   const { error, value } = useLoad(read, [query.db], undefined, [
