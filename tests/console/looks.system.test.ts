@@ -72,10 +72,8 @@ t.test('the other pages', LONG_WITH_BROWSER, async (t) => {
     '#activity/clients': /console/,
   });
   await stockIndex(call);
-  await goTo(page, '#search/0/catalog');
-  await press(page, 'Search');
   await enter(page, 'flushall');
-  await visit(t, page, { '#search/0/catalog': /30 hits/, '#keys': /user:/ });
+  await visit(t, page, { '#search/0/catalog/*': /30 hits/, '#keys': /user:/ });
   await press(page, 'Cancel');
   await press(page, 'Delete by pattern');
   await page.keyboard.type('user:*\n');
