@@ -11,6 +11,7 @@ const SHORT_TEXT = 24;
 const { charCodeAt } = String.prototype;
 
 const LABEL_BYTES = 16;
+const ZERO = 0x30;
 
 /** A constant ASCII text of at most 16 characters, as two doubles: see `GrowingBytes.label`. ASCII is never NaN. */
 export class Label {
@@ -113,6 +114,7 @@ export class GrowingBytes {
 
   /** Appends a safe integer in decimal. */
   integer(value: number): void {
+    if (value >= 0 && value <= 9) return this.byte(ZERO + value);
     const length = integerLength(value);
     this.reserve(length);
     writeInteger(value, this.bytes, this.used);

@@ -10,15 +10,24 @@ import { KILL_FILTERS, LIST_FILTERS, PRIMARY_TYPE } from './filter-arguments.js'
 
 const LF = 0x0a;
 
+/** Is kept for the next call: monitoring asks again and again, and new memory takes as long as filling it. */
+class Lines extends GrowingBytes {
+  constructor() {
+    super(USUAL_LINE_BYTES);
+  }
+}
+
 /** Replies with a line for each client. */
 function replyLines(call: ServerCall, clients: readonly Client[]): void {
   if (clients.length === 0) return call.reply.verbatim('txt', '');
-  const lines = new GrowingBytes(clients.length * USUAL_LINE_BYTES);
+  const lines = call.keyspace.singleton(Lines);
+  lines.empty();
   for (const client of clients) {
     writeClient(lines, client, call.server.clients.usageOf(client));
     lines.byte(LF);
   }
   call.reply.verbatim('txt', lines.bytes.subarray(0, lines.used));
+  lines.empty();
 }
 
 export const clientInfo = command(
