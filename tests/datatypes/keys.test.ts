@@ -418,9 +418,9 @@ for (const isCluster of [false, true]) {
       const random = seeded(t);
       const options = { config: { 'enable-debug-command': 'yes' } };
       const server = isCluster
-      ? (await startCluster(t, { ...options, shards: 1 })).nodes[0]
-      : (await startServer(t, options)).server;
-    const call = (...args) => server.call(...args);
+        ? (await startCluster(t, { ...options, shards: 1 })).nodes[0]
+        : (await startServer(t, options)).server;
+      const call = (...args) => server.call(...args);
       await call('DEBUG', 'POPULATE', 101_000, '{a}filler');
       const model = new Map();
       const wrong = [];
