@@ -1,5 +1,5 @@
 /**
- * Compiles Lua source: our tokenizer, the parser of `fengari`, and our decoder of its instructions.
+ * Compiles Lua source: our tokenizer, and the parser of `fengari`.
  *
  * A compiler is a private copy of the parser (see loader.ts) with our own lexer, so that it accepts Lua 5.1 and
  * reports errors in the words of 5.1. Most chunks are compiled quickly, in one pass. A chunk that is or may be
@@ -8,11 +8,11 @@
 import { type HasRoom, heapHasRoom } from '../../datatypes/heap.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Code } from '../machine/code.js';
-import { decode, operationNames } from './decode.js';
 import { KnownFunctions, relocated } from './known-functions.js';
 import { LEXER } from './lexer.js';
 import { loadParser } from './loader.js';
-import type { ParserModules, Prototype } from './modules.js';
+import type { Parser, Prototype } from './modules.js';
+import { codeOf } from './prototypes.js';
 import { Rules } from './rules.js';
 import { ParserState } from './surroundings.js';
 import { ScriptSyntaxError } from './syntax-error.js';
@@ -30,17 +30,14 @@ const QUICKLY_READ = 2 ** 20;
 const VOCABULARY_SIZE = 2 ** 19;
 
 export class Compiler {
-  private readonly modules: ParserModules;
-  /** The parser's operations by number. */
-  private readonly names: readonly string[];
+  private readonly parser: Parser;
 
   private vocabulary = new TokenTable();
   private known = new KnownFunctions();
 
   /** Loads the parser: about 7 ms. */
   constructor() {
-    this.modules = loadParser(LEXER);
-    this.names = operationNames(this.modules.opcodes.OpCodesI);
+    this.parser = loadParser(LEXER);
   }
 
   /**
@@ -66,7 +63,7 @@ export class Compiler {
   compileUnshared(source: string, chunk: string, hasRoom: HasRoom = heapHasRoom): Code {
     const tokens = new Tokenizer(source, chunk, new TokenTable(), new Rules(), hasRoom);
     const main = this.parse(new TokenList(tokens), chunk);
-    return this.checked(decode(main, chunk, this.names));
+    return this.checked(codeOf(main, chunk));
   }
 
   /** Forgets the tokens and functions of earlier chunks. Returns whether there were any. */
@@ -86,18 +83,18 @@ export class Compiler {
     const tokens = new TokenList(new Tokenizer(source, chunk, this.vocabulary, null, hasRoom));
     const functions = tokens.readAll(this.known);
     const main = this.parse(tokens, chunk);
-    const children = main.p.map((each) => decode(each, chunk, this.names));
+    const children = main.p.map((each) => codeOf(each, chunk));
     for (const { index, text, line, known } of functions) {
       const [standIn, code] = [main.p[index], children[index]];
       if (standIn === undefined || code === undefined) continue;
       if (known === undefined) this.known.add(text, line, code);
       else children[index] = relocated(known, standIn, line, chunk);
     }
-    return this.checked(decode(main, chunk, this.names, children));
+    return this.checked(codeOf(main, chunk, children));
   }
 
   private parse(tokens: TokenList, chunk: string): Prototype {
-    const { parser } = this.modules;
+    const { parser } = this;
     const dynamic = new parser.Dyndata();
     const main = parser.luaY_parser(new ParserState(), tokens, null, dynamic, chunk, 0).p;
     tokens.clear();

@@ -9,10 +9,11 @@
  */
 import { LRUCache } from 'lru-cache';
 import { cacheKeyOf } from '../../protocol/bytes/text-map.js';
-import { type Code, type Instruction, Op } from '../machine/code.js';
+import type { Code } from '../machine/code.js';
+import { CONSTANT, opcodeOf, Raw, RawInstruction } from '../machine/raw.js';
 import { bytesOf } from './code-size.js';
-import { upvaluesOf } from './decode.js';
 import type { Prototype } from './modules.js';
+import { upvaluesOf } from './prototypes.js';
 import { ScriptSyntaxError } from './syntax-error.js';
 
 /** Maximum memory, in bytes. */
@@ -82,7 +83,7 @@ function moved(code: Code, lines: number, chunk: string): Code {
     chunk,
     line: code.line + lines,
     lastLine: code.lastLine + lines,
-    lines: code.lines.map((line) => line + lines),
+    lineShift: code.lineShift + lines,
     children: code.children.map((child) => moved(child, lines, chunk)),
   };
 }
@@ -98,18 +99,17 @@ function namesOf(code: Code): string[] | null {
   return [...new Set([...names, ...globals])];
 }
 
-function addGlobals({ instructions, children }: Code, globals: Set<string>): boolean {
-  for (const instruction of instructions) {
-    if (instruction.op !== Op.getGlobal && instruction.op !== Op.setGlobal) continue;
-    const name = globalOf(instruction);
-    if (name === null) return false;
+/** @returns False when the name of a global is in a register, as in functions with many constants. */
+function addGlobals(code: Code, globals: Set<string>): boolean {
+  for (const bits of code.raw) {
+    const opcode = opcodeOf(bits);
+    if (opcode !== Raw.getUpvalueIndex && opcode !== Raw.setUpvalueIndex) continue;
+    const { A, B, C } = new RawInstruction(bits);
+    const isRead = opcode === Raw.getUpvalueIndex;
+    if ((isRead ? B : A) !== code.environmentIndex) continue;
+    const name = code.constants[(isRead ? C : B) - CONSTANT];
+    if (typeof name !== 'string') return false;
     globals.add(name);
   }
-  return children.every((child) => addGlobals(child, globals));
-}
-
-/** The name of an instruction's global. Null when it is in a register, as in functions with many constants. */
-function globalOf({ op, b, c, kb, kc }: Instruction): string | null {
-  const [register, name] = op === Op.getGlobal ? [c, kc] : [b, kb];
-  return register < 0 && typeof name === 'string' ? name : null;
+  return code.children.every((child) => addGlobals(child, globals));
 }

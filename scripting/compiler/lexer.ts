@@ -1,6 +1,6 @@
 /** The lexer as the parser needs it, on top of our tokens. */
-import type { Ending } from './ending.js';
 import type { LexerModule } from './modules.js';
+import type { Rules } from './rules.js';
 import type { ParserState, ParserString } from './surroundings.js';
 import { ScriptSyntaxError } from './syntax-error.js';
 import type { TokenList } from './token-list.js';
@@ -37,6 +37,8 @@ export class ParseState {
   declare envn: ParserString;
 
   declare private list: TokenList;
+  /** Null if the list already has all tokens. */
+  private rules: Rules | null = null;
   /** Index of the current token in `list`. */
   private at = -1;
   /** The state of `Ending` before the current token. */
@@ -47,6 +49,7 @@ export class ParseState {
     this.L = L;
     this.source = source;
     this.list = list;
+    this.rules = list.input.rules;
     this.envn = this.string(ENVIRONMENT);
   }
 
@@ -55,14 +58,14 @@ export class ParseState {
     return this.list.input.vocabulary.string(text);
   }
 
+  /** The parser calls it directly: see parser-files.ts. */
   advance(): void {
-    const { tokens, lines, input } = this.list;
+    const { list } = this;
     this.lastline = this.linenumber;
     const at = ++this.at;
-    if (input.rules !== null) this.keepEnding(input.rules.ending);
-    if (at === tokens.length) this.list.read(false);
-    this.t = tokens[at] as Token;
-    this.linenumber = lines[at] as number;
+    if (this.rules !== null) this.readUpTo(at, this.rules);
+    this.t = list.tokens[at] as Token;
+    this.linenumber = list.lines[at] as number;
   }
 
   lookAhead(): number {
@@ -73,8 +76,9 @@ export class ParseState {
     return (tokens[next] as Token).token;
   }
 
-  private keepEnding({ variable, call, further }: Ending): void {
+  private readUpTo(at: number, { ending: { variable, call, further } }: Rules): void {
     this.before = { variable, call, further };
+    if (at === this.list.tokens.length) this.list.read(false);
   }
 
   /** Throws an error of the parser in the words of 5.1. The message does not mention a token when `t.token` is 0. */
@@ -126,7 +130,6 @@ export const LEXER: LexerModule<ParseState> = {
   LexState: ParseState,
   RESERVED: PARSER_NUMBERS,
   luaX_setinput: (L, reading, input, source) => reading.begin(L, input, source),
-  luaX_next: (reading) => reading.advance(),
   luaX_lookahead: (reading) => reading.lookAhead(),
   luaX_newstring: (reading, text) => reading.string(text),
   luaX_token2str: (_reading, token) => `'${tokenName(token)}'`,

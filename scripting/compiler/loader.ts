@@ -5,7 +5,7 @@
  * a `require` that knows only them, and our stand-ins for all other modules (surroundings.ts). So its virtual machine
  * is not loaded, and a program that embeds this server and uses `fengari` itself is not affected.
  */
-import type { LexerModule, ParserModules } from './modules.js';
+import type { LexerModule, Parser } from './modules.js';
 import { parserFiles } from './parser-files.js';
 import { surroundings } from './surroundings.js';
 
@@ -13,7 +13,7 @@ type Exports = Record<string, unknown>;
 type Require = (name: string) => unknown;
 
 /** Loads a new copy. */
-export function loadParser<Lex>(lexer: LexerModule<Lex>): ParserModules {
+export function loadParser<Lex>(lexer: LexerModule<Lex>): Parser {
   const files = parserFiles();
   const standIns = surroundings(lexer);
   const modules = new Map<string, { exports: Exports }>();
@@ -33,6 +33,5 @@ export function loadParser<Lex>(lexer: LexerModule<Lex>): ParserModules {
     Object.assign(module.exports, standIn);
     return module.exports;
   };
-  const parser = load('./lparser.js');
-  return { parser, opcodes: load('./lopcodes.js') } as unknown as ParserModules;
+  return load('./lparser.js') as Parser;
 }

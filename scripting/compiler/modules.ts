@@ -1,5 +1,5 @@
 /** Types of the internal modules of `fengari` that are used. */
-import type { RawInstruction } from '../machine/code.js';
+import type { RawInstruction } from '../machine/raw.js';
 import type { Constant, ParserState, ParserString } from './surroundings.js';
 import type { TokenList } from './token-list.js';
 
@@ -33,7 +33,6 @@ export interface LexerModule<Lex> {
   /** Numbers of tokens by name, such as `TK_AND`. */
   readonly RESERVED: Readonly<Record<string, number>>;
   luaX_setinput(L: ParserState, state: Lex, input: TokenList, source: ParserString): void;
-  luaX_next(state: Lex): void;
   luaX_lookahead(state: Lex): number;
   luaX_newstring(state: Lex, text: string): ParserString;
   luaX_token2str(state: Lex, token: number): string;
@@ -42,18 +41,15 @@ export interface LexerModule<Lex> {
   isreserved(name: ParserString): never;
 }
 
-export interface ParserModules {
-  readonly parser: {
-    /** @param input - Passed to `luaX_setinput`. */
-    luaY_parser(
-      L: ParserState,
-      input: TokenList,
-      buffer: null,
-      dynamic: object,
-      name: string,
-      first: number,
-    ): { readonly p: Prototype };
-    readonly Dyndata: new () => object;
-  };
-  readonly opcodes: { readonly OpCodesI: Readonly<Record<string, number>> };
+export interface Parser {
+  /** @param input - Passed to `luaX_setinput`. */
+  luaY_parser(
+    L: ParserState,
+    input: TokenList,
+    buffer: null,
+    dynamic: object,
+    name: string,
+    first: number,
+  ): { readonly p: Prototype };
+  readonly Dyndata: new () => object;
 }

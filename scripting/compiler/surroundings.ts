@@ -6,10 +6,13 @@
  * `Map`.
  */
 import { power } from '../machine/operators.js';
+import { JUMP_BIAS, RawInstruction } from '../machine/raw.js';
 
 /** A name or string of the source. Within a chunk, equal texts are the same object. */
 export class ParserString {
   readonly text: string;
+  /** Its last index among the constants of a function. The parser verifies it, so it may be that of another chunk. */
+  readonly index = new Constant(INTEGER, 0);
 
   constructor(text: string) {
     this.text = text;
@@ -77,7 +80,7 @@ function message(_L: ParserState, text: string, ...values: readonly unknown[]): 
   return text.replace(/%[sd]/g, () => String(values[next++]));
 }
 
-/** Encodes a size for an instruction, rounded up; `sizeOf` in decode.ts decodes it. */
+/** Encodes a size for an instruction, rounded up; `sizeOf` in machine/decode.ts decodes it. */
 function sizeByte(size: number): number {
   let exponent = 0;
   let mantissa = size;
@@ -105,6 +108,28 @@ function fold(operation: number, left: number, right: number): number {
   }
 }
 
+/** Makes a function that sets the field of an instruction with the given position and size, in bits. */
+function setter(position: number, size: number, bias = 0): (i: RawInstruction, to: number) => void {
+  const mask = (2 ** size - 1) << position;
+  return (i, to) => {
+    i.bits = (i.bits & ~mask) | (((to + bias) << position) & mask);
+  };
+}
+
+/** The parser's own instructions have each field as a property, and compute all of them at each change. */
+const INSTRUCTIONS = {
+  CREATE_ABC: (opcode: number, a: number, b: number, c: number) =>
+    new RawInstruction(opcode | (a << 6) | (b << 23) | (c << 14)),
+  CREATE_ABx: (opcode: number, a: number, bx: number) =>
+    new RawInstruction(opcode | (a << 6) | (bx << 14)),
+  CREATE_Ax: (opcode: number, ax: number) => new RawInstruction(opcode | (ax << 6)),
+  SET_OPCODE: setter(0, 6),
+  SETARG_A: setter(6, 8),
+  SETARG_B: setter(23, 9),
+  SETARG_C: setter(14, 9),
+  SETARG_sBx: setter(14, 18, JUMP_BIAS),
+};
+
 /**
  * Stand-ins by module. They replace whole modules, except that for modules which are loaded they only replace some
  * exports.
@@ -114,6 +139,7 @@ export function surroundings(lexer: object): Readonly<Record<string, object>> {
   return {
     './llex.js': lexer,
     './defs.js': { to_luastring: (text: string) => text },
+    './lopcodes.js': INSTRUCTIONS,
     './luaconf.js': {},
     './lvm.js': {},
     './ldo.js': {
@@ -122,17 +148,17 @@ export function surroundings(lexer: object): Readonly<Record<string, object>> {
       },
     },
     './lstring.js': {
-      luaS_eqlngstr: (a: ParserString, b: ParserString) => a === b,
       luaS_new: (_L: ParserState, text: string) => new ParserString(text),
       // `break` is the only literal.
       luaS_newliteral: () => breakLabel,
     },
     './ltable.js': {
       luaH_new: (): Constants => new Map(),
-      luaH_get: (_L: ParserState, table: Constants, key: Constant) =>
-        table.get(key.value) ?? NOTHING,
-      luaH_setfrom: (_L: ParserState, table: Constants, key: Constant, value: Constant) => {
-        table.set(key.value, value);
+      luaH_get: (_L: ParserState, table: Constants, { value }: Constant) =>
+        value instanceof ParserString ? value.index : (table.get(value) ?? NOTHING),
+      luaH_setfrom: (_L: ParserState, table: Constants, { value }: Constant, index: Constant) => {
+        if (value instanceof ParserString) value.index.value = index.value;
+        else table.set(value, index);
       },
     },
     './lobject.js': {

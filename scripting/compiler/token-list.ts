@@ -81,6 +81,7 @@ export class TokenList {
     const outline = new Outline();
     const found: TopFunction[] = [];
     for (;;) {
+      input.readPlain(tokens, lines);
       const token = input.next();
       tokens.push(token);
       lines.push(input.line);

@@ -35,7 +35,7 @@ const EOF = new Token(Word.eof, '');
  * most scripts is too late.
  */
 const USUAL =
-  /[ \t\v\f\n\r]*(?:[A-Za-z_]\w*|\d+(?![\w.\0])|"[^"\\\n\r]*"|'[^'\\\n\r]*'|[=~<>]=|-(?!-)|\.(?![.\d\0])|\[(?![[=])|[+*/%^#<>=(){}\];:,]|)/y;
+  /[ \t\v\f\n\r]*(?:[A-Za-z_]\w*|\d+(?![\w.\0])|"[^"\\\n\r]*"|'[^'\\\n\r]*'|[=~<>]=|-(?!-)|\.(?![.\d\0])|\.\.(?![.\0])|\[(?![[=])|[+*/%^#<>=(){}\];:,]|)/y;
 const REST_OF_LINE = /[^\n\r]*/y;
 const DIGITS = /[\d.]*/y;
 const LETTERS = /\w*/y;
@@ -125,6 +125,34 @@ export class Tokenizer {
     if (inHeader) this.followParameters(token);
     else if (token === Word.function) this.parameters = Parameters.expected;
     return found;
+  }
+
+  /** Without rules: appends the tokens that follow, and their lines, for as long as they are plain. */
+  readPlain(tokens: Token[], lines: number[]): void {
+    const isBusy = this.parameters !== Parameters.none || this.pending.length > 0;
+    if (isBusy || this.last === Word.break) return;
+    const { source, vocabulary } = this;
+    const first = tokens.length;
+    // `next` reads the token at which the heap is checked.
+    const limit = first + TOKENS_PER_CHECK - 1 - (this.tokenCount % TOKENS_PER_CHECK);
+    let { at, line } = this;
+    let count = first;
+    USUAL.lastIndex = at;
+    for (; count < limit; count++) {
+      USUAL.test(source);
+      const end = USUAL.lastIndex;
+      const found = vocabulary.token(source.slice(at, end));
+      if (!found.isPlain) break;
+      at = end;
+      line += found.lines;
+      tokens[count] = found;
+      lines[count] = line;
+    }
+    if (count === first) return;
+    this.at = at;
+    this.line = line;
+    this.last = (tokens[count - 1] as Token).token;
+    this.tokenCount += count - first;
   }
 
   /** The source from the keyword `function`, which ends at `start`, to the end of the last token. */

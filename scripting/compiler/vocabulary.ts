@@ -4,12 +4,18 @@ import { TextMap } from '../../protocol/bytes/text-map.js';
 import { ParserString } from './surroundings.js';
 import { KEYWORDS, Word } from './words.js';
 
-const [QUOTE, APOSTROPHE] = [34, 39];
+const [QUOTE, APOSTROPHE, OPEN, SEMICOLON] = [34, 39, 40, 59];
 
 const isDigit = (code: number): boolean => code >= 48 && code <= 57;
 const isLetter = (code: number): boolean => code >= 97 && code <= 122;
 
 export const NO_TEXT = new ParserString('');
+
+/** The tokens that `mayBeInvalid` or the outline of a chunk looks for, besides a parenthesis on a new line. */
+const NOTABLE: ReadonlySet<number> = new Set([
+  ...[Word.none, SEMICOLON, Word.break],
+  ...[Word.function, Word.if, Word.do, Word.repeat, Word.end, Word.until],
+]);
 
 /** A token in the form that the parser needs. */
 export class Token {
@@ -20,12 +26,15 @@ export class Token {
   readonly written: string;
   /** Number of line ends in the white space before it. */
   readonly lines: number;
+  /** Whether only the parser has to see it, unless it follows `break` or is in the header of a function. */
+  readonly isPlain: boolean;
 
   constructor(token: number, written: string, lines = 0, ts = NO_TEXT, r = 0) {
     this.token = token;
     this.seminfo = { r, ts };
     this.written = written;
     this.lines = lines;
+    this.isPlain = token === OPEN ? lines === 0 : !NOTABLE.has(token);
   }
 }
 
@@ -53,12 +62,14 @@ function interned(text: string): string {
 }
 
 const ENTRY_BYTES = 160;
+/** Longer tokens are rare, and V8 does not hash all characters of very long texts. */
+const MAX_CACHED = 1000;
 
 export class TokenTable {
   /** Estimated memory of the cached texts and their tokens, in bytes. */
   size = 0;
   /** Tokens by source text, with the white space before them. */
-  private readonly tokens = new TextMap<string, Token>();
+  private readonly tokens = new Map<string, Token>();
   private readonly strings = new TextMap<string, ParserString>();
 
   /** Returns the one object for a text. */
@@ -82,6 +93,7 @@ export class TokenTable {
     const [blanks = ''] = BLANKS.exec(text) ?? [];
     const lines = blanks.match(NEWLINES)?.length ?? 0;
     const made = this.learn(text.slice(blanks.length), lines);
+    if (text.length > MAX_CACHED) return made;
     this.tokens.set(copyOf(text), made);
     this.size += ENTRY_BYTES + text.length;
     return made;

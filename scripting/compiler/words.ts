@@ -74,6 +74,7 @@ export const KEYWORDS: ReadonlyMap<string, number> = new Map([
     ([word]) => word !== 'goto',
   ),
   ...[...'+-*/%^#<>=(){}[];:,.'].map((sign): [string, number] => [sign, sign.charCodeAt(0)]),
+  ['..', Word.concat],
   ['==', Word.equal],
   ['>=', Word.greaterOrEqual],
   ['<=', Word.lessOrEqual],
@@ -82,7 +83,6 @@ export const KEYWORDS: ReadonlyMap<string, number> = new Map([
 
 const NAMES: ReadonlyMap<number, string> = new Map([
   ...[...KEYWORDS].map(([word, token]): [number, string] => [token, word]),
-  [Word.concat, '..'],
   [Word.dots, '...'],
   [Word.eof, '<eof>'],
   [Word.number, '<number>'],

@@ -1,5 +1,5 @@
 /**
- * Compiled functions. Instructions are decoded once, so that the interpreter need not do it.
+ * Compiled functions. Instructions are decoded once (decode.ts), so that the interpreter need not do it.
  *
  * The register machine and its instructions are those of Lua 5.3 as the parser of `fengari` emits them. Each of its
  * instructions becomes one of ours, with its constants put into it, and with the jump that follows every test
@@ -59,10 +59,9 @@ export const Op = {
   none: 46,
   /** Replaces an instruction while a debugger is attached: see stepper.ts. */
   lineStart: 47,
+  /** Stands for an instruction that has not been reached yet: see decode.ts. */
+  undecoded: 48,
 } as const;
-
-/** Operands from this number on are constants, lower ones are registers. */
-export const CONSTANT = 256;
 
 /** One instruction. Operands `b` and `c` are registers if they are >= 0; -1 stands for the constant `kb` or `kc`. */
 export class Instruction {
@@ -92,14 +91,7 @@ export class Instruction {
   }
 }
 
-/** The loops among instructions: for the index of each loop's first instruction, the index after its last. */
-export function loopsOf(instructions: readonly Instruction[]): Map<number, number> {
-  const ends = new Map<number, number>();
-  instructions.forEach(({ target }, at) => {
-    if (target >= 0 && target <= at) ends.set(target, at + 1);
-  });
-  return ends;
-}
+export const UNDECODED = new Instruction(Op.undecoded, 0, 0, 0);
 
 /** The name of a local variable, valid for the instructions from `start` until before `end`. */
 interface LocalName {
@@ -108,22 +100,14 @@ interface LocalName {
   readonly end: number;
 }
 
-/** An instruction as the parser emitted it. Error messages find the names of values with these. */
-export interface RawInstruction {
-  readonly opcode: number;
-  readonly A: number;
-  readonly B: number;
-  readonly C: number;
-  readonly Bx: number;
-  readonly sBx: number;
-}
-
 /** A compiled function. */
 export interface Code {
+  /** Each is `UNDECODED` until it is needed. */
   readonly instructions: Instruction[];
   /** The region of the whole function. */
   readonly body: Region;
-  readonly raw: readonly RawInstruction[];
+  /** The instructions as the parser emitted them: see raw.ts. */
+  readonly raw: readonly number[];
   readonly constants: readonly LuaValue[];
   readonly children: readonly Code[];
   /**
@@ -134,8 +118,9 @@ export interface Code {
   readonly upvalueNames: readonly string[];
   /** Index of the upvalue for the globals; -1 when they are not used. */
   readonly environmentIndex: number;
-  /** The line of each instruction. */
+  /** The parser's line of each instruction, and how far the function has moved since: see lines.ts. */
   readonly lines: readonly number[];
+  readonly lineShift: number;
   readonly locals: readonly LocalName[];
   readonly parameters: number;
   readonly isVararg: boolean;

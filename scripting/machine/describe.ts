@@ -4,8 +4,9 @@
  * A value has no name, but the instruction that used it names a register, and the instructions before it tell what
  * was last put there. This search gives the same results as Lua's own.
  */
-import { CONSTANT, type Code, type RawInstruction } from './code.js';
+import type { Code } from './code.js';
 import { failure, type LuaError } from './error.js';
+import { CONSTANT, Raw, type RawInstruction, rawAt, setsOperandA } from './raw.js';
 import { Table } from './table.js';
 import { type Frame, Thread } from './thread.js';
 import { Closure, type LuaValue, NativeFunction } from './values.js';
@@ -19,36 +20,6 @@ export function typeName(value: LuaValue): string {
   if (value instanceof Table) return 'table';
   if (value instanceof Closure || value instanceof NativeFunction) return 'function';
   return value instanceof Thread ? 'thread' : 'userdata';
-}
-
-/** The parser's operations that tell where a value came from, by number. */
-const Raw = {
-  move: 0,
-  loadNil: 4,
-  getUpvalue: 5,
-  getUpvalueIndex: 6,
-  getIndex: 7,
-  self: 12,
-  jump: 30,
-  test: 34,
-  call: 36,
-  tailCall: 37,
-  return: 38,
-  numericForBegin: 40,
-  genericForCall: 41,
-} as const;
-
-/** The parser's operations that set register A. */
-const SETS_A = new Set([
-  ...[
-    0, 1, 2, 3, 4, 5, 6, 7, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28,
-  ],
-  ...[29, 35, 39, 40, 42, 44, 45],
-]);
-
-/** Whether an instruction sets register A, possibly with the result of a call. */
-export function setsOperandA({ opcode }: RawInstruction): boolean {
-  return opcode === Raw.call || SETS_A.has(opcode);
 }
 
 /** The local variable in a register at an instruction. */
@@ -69,10 +40,9 @@ function localAt(code: Code, register: number, pc: number): string | null {
 function setterOf(code: Code, lastPc: number, register: number): number {
   let setter = -1;
   for (let pc = 0; pc < lastPc; pc++) {
-    const raw = code.raw[pc];
-    if (raw === undefined) break;
+    const raw = rawAt(code.raw, pc);
     if (setsRegister(raw, register)) setter = pc;
-    if (raw.opcode !== Raw.jump && raw.opcode !== Raw.numericForBegin) continue;
+    if (raw.opcode !== Raw.jump && raw.opcode !== Raw.forPrepare) continue;
     const target = pc + 1 + raw.sBx;
     if (pc < target && target <= lastPc) pc = target - 1;
   }
@@ -90,7 +60,7 @@ function setsRegister({ opcode, A, B }: RawInstruction, register: number): boole
       return register >= A;
     default:
       // The instructions that a test jumps over may have set the tested register.
-      return (opcode === Raw.test || SETS_A.has(opcode)) && A === register;
+      return (opcode === Raw.test || setsOperandA(opcode)) && A === register;
   }
 }
 
@@ -109,8 +79,7 @@ function describeRegister(
   const local = localAt(code, register, pc);
   if (local !== null) return { kind: 'local', name: local };
   const setter = setterOf(code, pc, register);
-  const raw = code.raw[setter];
-  if (raw === undefined) return null;
+  const raw = rawAt(code.raw, setter);
   switch (raw.opcode) {
     case Raw.move:
       return raw.B < raw.A ? describeRegister(code, raw.B, setter) : null;
@@ -136,8 +105,7 @@ export function describeCall(thread: Thread, depth: number): { kind: string; nam
   const closure = caller?.closure;
   if (!frame || frame.tail || !caller || !closure) return null;
   const pc = caller.pc - 1;
-  const raw = closure.code.raw[pc];
-  if (raw === undefined) return null;
+  const raw = rawAt(closure.code.raw, pc);
   // A metamethod is called by an operator and has no name.
   if (raw.opcode !== Raw.call && raw.opcode !== Raw.tailCall && raw.opcode !== Raw.genericForCall) {
     return null;

@@ -1,4 +1,5 @@
 /** Errors of Lua programs. */
+import { lineAt } from './lines.js';
 import type { Frame, Thread } from './thread.js';
 import type { LuaValue } from './values.js';
 
@@ -28,8 +29,8 @@ export class LuaError {
 export const OUT_OF_MEMORY = 'not enough memory';
 
 /** The line that a Lua function is at. */
-export function lineOf(frame: Frame): number {
-  return frame.closure?.code.lines[Math.max(frame.pc - 1, 0)] ?? 0;
+export function lineOf({ closure, pc }: Frame): number {
+  return closure === null ? 0 : lineAt(closure.code, Math.max(pc - 1, 0));
 }
 
 /** The position `chunk:line: ` of the call at `level` (0 for the innermost one); empty for native functions. */

@@ -11,6 +11,7 @@
  * only. A test checks that numbers and names agree.
  */
 import { type Instruction, Op } from './code.js';
+import { instructionAt } from './decode.js';
 import {
   copyVarargs,
   iterate,
@@ -443,6 +444,10 @@ export function execute(machine: Machine, stop: Frame): boolean {
         case 47: // Op.lineStart
           frame.pc = pc - 1;
           if (machine.stepper?.reached(i, thread)) return false;
+          continue reload;
+        case 48: // Op.undecoded
+          if (instructionAt(closure.code, --pc).region === null) break;
+          frame.pc = pc;
           continue reload;
       }
     }

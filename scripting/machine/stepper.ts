@@ -8,6 +8,8 @@
  * line.
  */
 import { type Code, type Instruction, Op } from './code.js';
+import { instructionsOf } from './decode.js';
+import { lineAt } from './lines.js';
 import type { Frame, Thread } from './thread.js';
 import type { LuaValue } from './values.js';
 
@@ -45,7 +47,7 @@ export class LineStepper {
       instruction.op = operation;
       this.passing = instruction;
     }
-    return begins && !this.isMuted && this.listener(thread, lineAt(frame));
+    return begins && !this.isMuted && this.listener(thread, nextLineOf(frame));
   }
 
   /** Restores all instructions. */
@@ -56,7 +58,7 @@ export class LineStepper {
   }
 
   private arm(code: Code): void {
-    for (const instruction of code.instructions) {
+    for (const instruction of instructionsOf(code)) {
       if (instruction.op === Op.none) continue;
       this.operations.set(instruction, instruction.op);
       instruction.op = Op.lineStart;
@@ -70,7 +72,7 @@ export class LineStepper {
     const first = this.firstOf(code);
     if (pc <= first) return pc === first;
     const last = this.last.get(frame) ?? first;
-    return pc <= last || code.lines[pc] !== code.lines[last];
+    return pc <= last || lineAt(code, pc) !== lineAt(code, last);
   }
 
   /**
@@ -87,8 +89,8 @@ function isJump(operation: number): boolean {
 }
 
 /** The line of the instruction that `pc` points to. `lineOf` gives the line of the previous one. */
-function lineAt(frame: Frame): number {
-  return frame.closure?.code.lines[frame.pc] ?? 0;
+function nextLineOf({ closure, pc }: Frame): number {
+  return closure === null ? 0 : lineAt(closure.code, pc);
 }
 
 /** A local variable of a call. */

@@ -255,6 +255,7 @@ const STATEMENTS: Readonly<Record<keyof typeof Op, Statement>> = {
   varargs: (site) => js`copyVarargs(thread, frame, closure, ${instruction(site)});
     ${site.registers.load(site.i.a, site.i.a + site.i.b - 1)}`,
   lineStart: stop,
+  undecoded: stop,
 };
 
 const BY_NUMBER: ReadonlyMap<number, Statement> = new Map(

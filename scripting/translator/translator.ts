@@ -16,7 +16,9 @@
  * Source: Norman Ramsey, "Beyond Relooper", 2022.
  */
 import { isError } from '../../protocol/thrown.js';
-import { type Code, type Instruction, loopsOf, Op } from '../machine/code.js';
+import { type Code, type Instruction, Op } from '../machine/code.js';
+import { instructionsOf } from '../machine/decode.js';
+import { loopsOf } from '../machine/raw.js';
 import { INTERPRETED, Outcome, type Region, type Translation } from '../machine/region.js';
 import { Registers } from './registers.js';
 import { RUNTIME } from './runtime.js';
@@ -52,6 +54,7 @@ class Translator {
   /** The values that the translation knows as `k0`, `k1` and so on. */
   readonly constants: unknown[] = [];
   private readonly code: Code;
+  private readonly instructions: readonly Instruction[];
   private readonly region: Region;
   private readonly registers: Registers;
   private readonly loopEnds: ReadonlyMap<number, number>;
@@ -62,7 +65,8 @@ class Translator {
     this.code = code;
     this.region = region;
     this.registers = new Registers(code);
-    this.loopEnds = loopsOf(code.instructions);
+    this.loopEnds = loopsOf(code.raw);
+    this.instructions = instructionsOf(code, region.end);
   }
 
   /** The body of a function that returns the translation. */
@@ -125,7 +129,7 @@ class Translator {
   }
 
   private statement(at: number, labels: Labels): GeneratedSource {
-    const { instructions } = this.code;
+    const { instructions } = this;
     return statementOf({
       i: instructions[at] as Instruction,
       at,
@@ -159,7 +163,7 @@ class Translator {
    * test stands for that jump. Null when there is no such test at `at`.
    */
   private firstTest(at: number, labels: Labels): GeneratedSource | null {
-    const op = this.code.instructions[at]?.op;
+    const op = this.instructions[at]?.op;
     if (op !== Op.forLoop && op !== Op.genericForCall) return null;
     const test = op === Op.forLoop ? [at] : [at, at + 1];
     const end = at + test.length;
