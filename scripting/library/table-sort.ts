@@ -2,20 +2,21 @@
  * `table.sort`: quicksort with the median of three, as in Lua 5.1.
  *
  * Scripts can observe the order of equal elements, and the calls of a comparator that counts them or is inconsistent,
- * so all steps are the same as in 5.1. The algorithm is a generator. It yields when it cannot make a comparison
- * itself: to call Lua, or to pause.
+ * so all steps are the same as in 5.1. The algorithm is a generator. It yields when a comparison has to wait:
+ * for the interpreter, or for the end of a pause.
  *
  * Source: R. Sedgewick, "Implementing Quicksort Programs", 1978.
  */
 
 import { checkFunction, checkTable, fail, isNoneOrNil, writable } from '../auxiliary/arguments.js';
+import { callBack } from '../auxiliary/callbacks.js';
 import { compareError, findMetamethod } from '../machine/operators.js';
 import type { Table } from '../machine/table.js';
-import type { Thread } from '../machine/thread.js';
+import { PENDING, type Thread } from '../machine/thread.js';
 import { isTrue, type LuaValue, type NativeBody } from '../machine/values.js';
 
-/** Results of `compare`. With `ask`, the comparison must be requested. */
-const Less = { no: 0, yes: 1, ask: 2 } as const;
+/** Results of `compare`. With `pending`, the sort must yield, and is resumed with the result. */
+const Less = { no: 0, yes: 1, pending: 2 } as const;
 
 type Steps = Generator<undefined, void, boolean>;
 
@@ -24,15 +25,7 @@ class Sorting {
   private readonly comparator: LuaValue;
   private readonly steps: Steps;
   private readonly thread: Thread;
-  /** Operands of the requested comparison. */
-  private x: LuaValue;
-  private y: LuaValue;
-  private readonly compared: NativeBody = (thread) => {
-    const less = isTrue(thread.result(0));
-    thread.top = thread.frame.callee;
-    return this.run(less);
-  };
-  private readonly goOn: NativeBody = () => this.answer();
+  private readonly compared: NativeBody = () => this.run(this.takeResult());
 
   constructor(thread: Thread, table: Table, comparator: LuaValue) {
     this.thread = thread;
@@ -41,24 +34,34 @@ class Sorting {
     this.steps = this.sort(table.border());
   }
 
-  /** Sorts until the end, or until a comparison is requested. */
+  /** Sorts until the end, or until a comparison is pending. */
   run(less: boolean): number {
-    return this.steps.next(less).done ? 0 : this.answer();
+    return this.steps.next(less).done ? 0 : PENDING;
   }
 
-  /** Makes the requested comparison. */
-  private answer(): number {
-    const { thread, comparator, x, y } = this;
-    const { machine } = thread;
+  /** Computes `x < y`. @returns A `Less`. */
+  private compare(x: LuaValue, y: LuaValue): number {
+    const { thread, comparator } = this;
     if (comparator !== undefined) return this.call(comparator, x, y);
-    if (machine.budget < 0) return thread.pauseThen(this.goOn);
-    const less = this.compare(x, y);
-    if (less !== Less.ask) return this.run(less === Less.yes);
+    const plain =
+      (typeof x === 'number' && typeof y === 'number') ||
+      (typeof x === 'string' && typeof y === 'string');
+    if (!plain) return this.call(this.handlerOf(x, y), x, y);
+    const less = (x as number) < (y as number);
+    if (--thread.machine.budget >= 0) return less ? Less.yes : Less.no;
+    this.pause(less);
+    return Less.pending;
+  }
+
+  private pause(less: boolean): void {
+    this.thread.pauseThen(() => this.run(less));
+  }
+
+  private handlerOf(x: LuaValue, y: LuaValue): LuaValue {
+    const { machine } = this.thread;
     const handler = findMetamethod(machine, x, '__lt');
-    if (handler === undefined || findMetamethod(machine, y, '__lt') !== handler) {
-      throw compareError(thread, x, y);
-    }
-    return this.call(handler, x, y);
+    if (handler !== undefined && findMetamethod(machine, y, '__lt') === handler) return handler;
+    throw compareError(this.thread, x, y);
   }
 
   private call(callee: LuaValue, x: LuaValue, y: LuaValue): number {
@@ -67,21 +70,15 @@ class Sorting {
     thread.push(callee);
     thread.push(x);
     thread.push(y);
-    return thread.callThen(func, 1, this.compared);
+    if (!callBack(thread, func, this.compared)) return Less.pending;
+    return this.takeResult() ? Less.yes : Less.no;
   }
 
-  /** Computes `x < y` if that needs no call. */
-  private compare(x: LuaValue, y: LuaValue): number {
-    const plain =
-      this.comparator === undefined &&
-      ((typeof x === 'number' && typeof y === 'number') ||
-        (typeof x === 'string' && typeof y === 'string'));
-    if (plain && --this.thread.machine.budget >= 0) {
-      return (x as number) < (y as number) ? Less.yes : Less.no;
-    }
-    this.x = x;
-    this.y = y;
-    return Less.ask;
+  private takeResult(): boolean {
+    const { thread } = this;
+    const less = isTrue(thread.result(0));
+    thread.top = thread.frame.callee;
+    return less;
   }
 
   private set(i: number, value: LuaValue, j: number, other: LuaValue): void {
@@ -90,7 +87,7 @@ class Sorting {
     this.table.setInteger(j, other);
   }
 
-  /** Sorts the elements 1 to `count`. Yields for each comparison that it cannot make. */
+  /** Sorts the elements 1 to `count`. Yields for each comparison that is pending. */
   private *sort(count: number): Steps {
     const { table } = this;
     // Ranges to be sorted, as pairs of bounds, the next one last. Of two parts, the smaller one is sorted first.
@@ -102,17 +99,18 @@ class Sorting {
       const first = table.get(low);
       const last = table.get(high);
       let less = this.compare(last, first);
-      if (less === Less.ask ? yield : less === Less.yes) this.set(low, last, high, first);
+      if (less === Less.pending ? yield : less === Less.yes) this.set(low, last, high, first);
       if (high - low === 1) continue;
       const middle = Math.floor((low + high) / 2);
       const centre = table.get(middle);
       const lowest = table.get(low);
       less = this.compare(centre, lowest);
-      if (less === Less.ask ? yield : less === Less.yes) this.set(middle, lowest, low, centre);
+      if (less === Less.pending ? yield : less === Less.yes) this.set(middle, lowest, low, centre);
       else {
         const highest = table.get(high);
         less = this.compare(highest, centre);
-        if (less === Less.ask ? yield : less === Less.yes) this.set(middle, highest, high, centre);
+        if (less === Less.pending ? yield : less === Less.yes)
+          this.set(middle, highest, high, centre);
       }
       if (high - low === 2) continue;
       const pivot = table.get(middle);
@@ -122,12 +120,12 @@ class Sorting {
       for (;;) {
         for (;;) {
           less = this.compare(table.get(++i), pivot);
-          if (!(less === Less.ask ? yield : less === Less.yes)) break;
+          if (!(less === Less.pending ? yield : less === Less.yes)) break;
           if (i > high) throw this.disorder();
         }
         for (;;) {
           less = this.compare(pivot, table.get(--j));
-          if (!(less === Less.ask ? yield : less === Less.yes)) break;
+          if (!(less === Less.pending ? yield : less === Less.yes)) break;
           if (j < low) throw this.disorder();
         }
         if (j < i) break;

@@ -24,14 +24,19 @@ import { Finish, type Frame, type Thread } from '../machine/thread.js';
 import { Closure, type LuaValue } from '../machine/values.js';
 
 /** Most translations on JavaScript's stack. One with 250 registers takes about 2 KB of a megabyte. */
-const MAX_NESTING = 100;
+export const MAX_NESTING = 100;
 
 /**
  * Runs the Lua function that was just entered, if it has a translation.
  *
  * @returns Whether it has returned. If not, the interpreter goes on with the innermost frame.
  */
-function runEntered(machine: Machine, thread: Thread, callee: Closure, nesting: number): boolean {
+export function runEntered(
+  machine: Machine,
+  thread: Thread,
+  callee: Closure,
+  nesting: number,
+): boolean {
   const { translation } = callee.code.body;
   if (translation === null || nesting >= MAX_NESTING || --machine.budget < 0) return false;
   return translation(thread, nesting + 1) === Outcome.returned;
