@@ -347,6 +347,7 @@ const CYCLES: readonly { readonly files: readonly string[]; readonly reason: str
       'scripting/machine/describe.ts',
       'scripting/machine/error.ts',
       'scripting/machine/instructions.ts',
+      'scripting/machine/layouts.ts',
       'scripting/machine/lines.ts',
       'scripting/machine/loop.ts',
       'scripting/machine/machine.ts',

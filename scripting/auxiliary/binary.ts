@@ -27,21 +27,6 @@ export function floatBytes(value: number, little: boolean): string {
   return written(4);
 }
 
-/** Encodes the low `size` bytes, at most 4, of a 32-bit integer, big-endian. */
-export function smallBytes(value: number, size: number): string {
-  let text = '';
-  for (let shift = 8 * (size - 1); shift >= 0; shift -= 8) {
-    text += String.fromCharCode((value >> shift) & 0xff);
-  }
-  return text;
-}
-
-/** Encodes a 64-bit integer, big-endian. */
-export function longBytes(value: bigint): string {
-  BYTES.setBigUint64(0, BigInt.asUintN(64, value));
-  return written(8);
-}
-
 export function readDoubleAt(text: string, at: number, little: boolean): number {
   load(text, at, 8);
   return BYTES.getFloat64(0, little);

@@ -10,6 +10,7 @@
 import { LRUCache } from 'lru-cache';
 import { cacheKeyOf } from '../../protocol/bytes/text-map.js';
 import type { Code } from '../machine/code.js';
+import { copyOf } from '../machine/names.js';
 import { CONSTANT, opcodeOf, Raw, RawInstruction } from '../machine/raw.js';
 import { bytesOf } from './code-size.js';
 import type { Prototype } from './modules.js';
@@ -44,10 +45,8 @@ export class KnownFunctions {
   add(text: string, line: number, code: Code): void {
     const names = namesOf(code);
     if (names !== null && names.length <= MAX_NAMES) {
-      // A substring would keep the whole source in memory.
-      const copy = Buffer.from(text, 'latin1').toString('latin1');
       this.functions.set(
-        cacheKeyOf(copy),
+        cacheKeyOf(copyOf(text)),
         { code, line, names },
         { size: text.length + bytesOf(code) },
       );

@@ -1,6 +1,7 @@
 /** Cache of tokens by their source text, so that each is made once. */
 
 import { TextMap } from '../../protocol/bytes/text-map.js';
+import { copyOf, interned } from '../machine/names.js';
 import { ParserString } from './surroundings.js';
 import { KEYWORDS, Word } from './words.js';
 
@@ -41,25 +42,6 @@ export class Token {
 const BLANKS = /^[ \t\v\f\n\r]*/;
 /** Line ends in every form. */
 export const NEWLINES = /\r\n?|\n\r?/g;
-
-/** In V8, a substring from this length on keeps the whole string in memory. */
-const PART_LENGTH = 13;
-
-function copyOf(text: string): string {
-  return text.length < PART_LENGTH ? text : Buffer.from(text, 'latin1').toString('latin1');
-}
-
-/** Longer strings are hardly ever keys of tables. */
-const MAX_NAME = 40;
-
-/**
- * A copy of a text. For a name, it is the one string that V8 keeps for all properties of that name. The libraries have
- * those as keys too, so that a lookup compares addresses instead of characters.
- */
-function interned(text: string): string {
-  if (text.length > MAX_NAME || isDigit(text.charCodeAt(0))) return copyOf(text);
-  return Object.keys({ __proto__: null, [text]: 0 })[0] ?? text;
-}
 
 const ENTRY_BYTES = 160;
 /** Longer tokens are rare, and V8 does not hash all characters of very long texts. */

@@ -1,9 +1,9 @@
 /** The library `cmsgpack`: packing. Unpacking is in message-unpack.ts. */
 
 import { argumentError, register } from '../auxiliary/arguments.js';
-import { doubleBytes, floatBytes, longBytes, smallBytes } from '../auxiliary/binary.js';
+import { doubleBytes, floatBytes } from '../auxiliary/binary.js';
+import { ByteWriter, OUTPUT } from '../auxiliary/byte-writer.js';
 import { listExtent } from '../auxiliary/list-extent.js';
-import { TextBuilder } from '../auxiliary/text-builder.js';
 import type { Machine } from '../machine/machine.js';
 import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
@@ -12,42 +12,11 @@ import { unpack, unpackLimit, unpackOne } from './message-unpack.js';
 
 /** Maximum nesting of tables. Deeper ones become nil. */
 const MAX_DEPTH = 16;
-const NIL = '\xc0';
+const NIL = 0xc0;
 const TWO_63 = 2 ** 63;
 
-/** The first bytes of a string, array or map: its type, and its size in the shortest form. */
-function header(small: number, limit: number, wide: readonly number[], count: number): string {
-  if (count < limit) return String.fromCharCode(small | count);
-  const [byte = 0, short = 0, long = 0] = wide;
-  if (byte !== 0 && count <= 0xff) return String.fromCharCode(byte, count);
-  if (count <= 0xffff) return String.fromCharCode(short) + smallBytes(count, 2);
-  return String.fromCharCode(long) + smallBytes(count, 4);
-}
-
-const TEXT = [0xd9, 0xda, 0xdb];
-const ARRAY = [0, 0xdc, 0xdd];
-const MAP = [0, 0xde, 0xdf];
-
-function packInteger(value: number): string {
-  if (value >= 0) {
-    if (value <= 0x7f) return String.fromCharCode(value);
-    if (value <= 0xff) return String.fromCharCode(0xcc, value);
-    if (value <= 0xffff) return `\xcd${smallBytes(value, 2)}`;
-    if (value <= 0xffffffff) return `\xce${smallBytes(value, 4)}`;
-    return `\xcf${longBytes(BigInt(value))}`;
-  }
-  if (value >= -32) return String.fromCharCode(value & 0xff);
-  if (value >= -0x80) return String.fromCharCode(0xd0, value & 0xff);
-  if (value >= -0x8000) return `\xd1${smallBytes(value, 2)}`;
-  if (value >= -0x80000000) return `\xd2${smallBytes(value, 4)}`;
-  return `\xd3${longBytes(BigInt(value))}`;
-}
-
-function packNumber(value: number): string {
-  if (Number.isInteger(value) && value >= -TWO_63 && value < TWO_63) return packInteger(value);
-  if (Math.fround(value) === value) return `\xca${floatBytes(value, false)}`;
-  return `\xcb${doubleBytes(value, false)}`;
-}
+/** The type bytes of strings, arrays and maps with a size of two bytes. The next ones are for four bytes. */
+const [TEXT, ARRAY, MAP] = [0xda, 0xdc, 0xde];
 
 /** The length of a table whose keys are exactly 1 to n; -1 for any other table. */
 function listLength(table: Table): number {
@@ -55,20 +24,67 @@ function listLength(table: Table): number {
   return extent !== null && extent.largestIndex === extent.count ? extent.count : -1;
 }
 
+function countPresent(values: readonly LuaValue[]): number {
+  let count = 0;
+  for (let i = 0; i < values.length; i++) if (values[i] !== undefined) count++;
+  return count;
+}
+
 class Packer {
-  readonly out: TextBuilder;
+  readonly out: ByteWriter;
 
   constructor(thread: Thread) {
-    this.out = new TextBuilder(thread.machine);
+    this.out = new ByteWriter(thread.machine);
   }
 
   add(value: LuaValue, depth: number): void {
     if (typeof value === 'string') {
-      this.out.add(header(0xa0, 32, TEXT, value.length) + value);
-    } else if (typeof value === 'number') this.out.add(packNumber(value));
-    else if (typeof value === 'boolean') this.out.add(value ? '\xc3' : '\xc2');
+      this.header(0xa0, 32, TEXT, value.length);
+      this.out.text(value);
+    } else if (typeof value === 'number') this.number(value);
+    else if (typeof value === 'boolean') this.out.byte(value ? 0xc3 : 0xc2);
     else if (value instanceof Table && depth < MAX_DEPTH) this.table(value, depth + 1);
-    else this.out.add(NIL);
+    else this.out.byte(NIL);
+  }
+
+  /** Writes a type byte and the low `size` bytes, at most 4, of an integer. */
+  private typed(type: number, value: number, size: number): void {
+    this.out.byte(type);
+    this.bigEndian(value, size);
+  }
+
+  private bigEndian(value: number, size: number): void {
+    OUTPUT.view.setInt32(this.out.reserve(4), value << (32 - 8 * size));
+    this.out.used += size;
+  }
+
+  /** Writes the first bytes of a string, array or map: its type, and its size in the shortest form. */
+  private header(small: number, limit: number, wide: number, count: number): void {
+    if (count < limit) this.out.byte(small | count);
+    else if (wide === TEXT && count <= 0xff) this.typed(wide - 1, count, 1);
+    else if (count <= 0xffff) this.typed(wide, count, 2);
+    else this.typed(wide + 1, count, 4);
+  }
+
+  private number(value: number): void {
+    if (Number.isInteger(value) && value >= -TWO_63 && value < TWO_63) this.integer(value);
+    else if (Math.fround(value) === value) this.out.text(`\xca${floatBytes(value, false)}`);
+    else this.out.text(`\xcb${doubleBytes(value, false)}`);
+  }
+
+  private integer(value: number): void {
+    const isSigned = value < 0;
+    const type = isSigned ? 0xd0 : 0xcc;
+    // The bits of the number, with one more for a sign.
+    const bits = isSigned ? -2 * (value + 1) : value;
+    if (value >= -32 && value <= 0x7f) this.out.byte(value & 0xff);
+    else if (bits <= 0xff) this.typed(type, value, 1);
+    else if (bits <= 0xffff) this.typed(type + 1, value, 2);
+    else if (bits <= 0xffffffff) this.typed(type + 2, value, 4);
+    else {
+      this.typed(type + 3, Math.floor(value / 2 ** 32), 4);
+      this.bigEndian(value, 4);
+    }
   }
 
   private table(table: Table, depth: number): void {
@@ -77,18 +93,15 @@ class Packer {
       this.map(table, depth);
       return;
     }
-    this.out.add(header(0x90, 16, ARRAY, length));
+    this.header(0x90, 16, ARRAY, length);
     for (let i = 1; i <= length; i++) this.add(table.get(i), depth);
   }
 
-  private map(table: Table, depth: number): void {
-    const { array, keys, values } = table;
-    const present = (value: LuaValue): boolean => value !== undefined;
-    const count = array.filter(present).length + values.filter(present).length;
-    this.out.add(header(0x80, 16, MAP, count));
+  private map({ array, keys, values }: Table, depth: number): void {
+    this.header(0x80, 16, MAP, countPresent(array) + countPresent(values));
     for (let i = 1; i < array.length; i++) {
       if (array[i] === undefined) continue;
-      this.out.add(packNumber(i));
+      this.integer(i);
       this.add(array[i], depth);
     }
     for (let node = 0; node < keys.length; node++) {

@@ -13,10 +13,10 @@ import {
   optionalInteger,
 } from '../auxiliary/arguments.js';
 import { readDoubleAt, readFloatAt, readLongAt, readSmallAt } from '../auxiliary/binary.js';
+import { TableMaker } from '../auxiliary/table-maker.js';
 import type { LuaError } from '../machine/error.js';
 import { checkKey } from '../machine/operators.js';
 import { Bytes } from '../machine/sizes.js';
-import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
 import type { LuaValue, NativeBody } from '../machine/values.js';
 
@@ -24,41 +24,24 @@ const TOO_MANY =
   'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)';
 const TOO_DEEP = 'stack overflow (in function mp_decode_to_lua_array)';
 
-/** A table that is partly read. */
+/** A table that is partly read, and the table around it. */
 interface Filling {
-  readonly table: Table;
-  /** Number of elements or pairs left. */
-  left: number;
   readonly isList: boolean;
-  /** For a map: whether the key was read, and its value is next. */
-  hasKey: boolean;
-  /**
-   * For a map: the key of the next value. For a list with nils: the index of the last element. For other lists: nil.
-   */
+  /** The index of its first item in the `TableMaker`. */
+  readonly from: number;
+  /** Number of elements, or of keys and values, that are left. */
+  left: number;
+  /** For a map: the last key. */
   key: LuaValue;
-}
-
-/** Adds an element to a list. Lists are filled with `Table.append` up to the first nil, then with `Table.set`. */
-function putElement(top: Filling, value: LuaValue): void {
-  const { table } = top;
-  if (top.key === undefined) {
-    if (value !== undefined) {
-      table.append(value);
-      if (top.left === 0) table.endList();
-      return;
-    }
-    top.key = table.array.length - 1;
-    table.endList();
-  }
-  top.key = (top.key as number) + 1;
-  table.set(top.key, value);
+  readonly outer: Filling | null;
 }
 
 class Unpacker {
   at: number;
   private readonly thread: Thread;
   private readonly text: string;
-  private readonly filling: Filling[] = [];
+  private readonly tables: TableMaker;
+  private filling: Filling | null = null;
   /** Number of values on the Lua stack in Valkey. A list keeps its next index there, a map its key. */
   private used: number;
 
@@ -67,52 +50,45 @@ class Unpacker {
     this.text = text;
     this.at = at;
     this.used = used;
+    this.tables = new TableMaker(thread.machine.layouts);
   }
 
   /** Returns the next value. @throws {LuaError} */
   next(): LuaValue {
     if (this.used + 1 > MAX_STACK) throw fail(this.thread, TOO_MANY);
-    for (;;) {
-      let value = this.value();
-      if (value instanceof Table && this.opens(value)) continue;
-      for (;;) {
-        const top = this.filling.at(-1);
-        if (top === undefined) {
-          this.used++;
-          return value;
-        }
-        this.put(top, value);
-        if (top.left > 0) break;
-        this.filling.pop();
-        this.used -= top.isList ? 2 : 1;
-        value = top.table;
+    let value: LuaValue;
+    do {
+      const { filling } = this;
+      if (filling?.left === 0) value = this.close(filling);
+      else {
+        value = this.value();
+        if (this.filling !== filling) continue;
       }
-    }
+      if (this.filling !== null) this.put(this.filling, value);
+    } while (this.filling !== null);
+    this.used++;
+    return value;
   }
 
-  /** Whether a new table has contents that must be read. */
-  private opens(table: Table): boolean {
-    return this.filling.at(-1)?.table === table;
-  }
-
-  private put(top: Filling, value: LuaValue): void {
+  private put(top: Filling, item: LuaValue): void {
     this.thread.machine.allocate(top.isList ? Bytes.slot : Bytes.key);
-    if (top.isList) {
-      top.left--;
-      putElement(top, value);
-      return;
-    }
-    if (!top.hasKey) {
-      top.key = value;
-      top.hasKey = true;
-      this.used++;
-      return;
-    }
-    checkKey(this.thread, top.key);
-    top.table.set(top.key, value);
-    top.hasKey = false;
-    this.used--;
+    this.tables.add(item);
     top.left--;
+    if (top.isList) return;
+    if ((this.tables.count - top.from) % 2 === 1) {
+      top.key = item;
+      this.used++;
+    } else {
+      checkKey(this.thread, top.key);
+      this.used--;
+    }
+  }
+
+  /** Ends the innermost table and returns it. */
+  private close({ isList, from, outer }: Filling): LuaValue {
+    this.filling = outer;
+    this.used -= isList ? 2 : 1;
+    return isList ? this.tables.list(from) : this.tables.map(from);
   }
 
   private need(count: number): void {
@@ -138,18 +114,15 @@ class Unpacker {
     return this.text.slice(from, this.at);
   }
 
-  /** Makes a table. If it has contents, it is put on the stack. */
-  private open(count: number, isList: boolean): Table {
+  /** Begins a table, whose contents are read next. */
+  private open(count: number, isList: boolean): undefined {
     this.thread.machine.allocate(Bytes.table);
-    const table = new Table();
     if (this.used + 2 > MAX_STACK) {
       throw fail(this.thread, isList ? TOO_DEEP : TOO_MANY);
     }
-    if (count > 0) {
-      this.filling.push({ table, left: count, isList, hasKey: false, key: undefined });
-      this.used += isList ? 2 : 1;
-    }
-    return table;
+    const left = isList ? count : 2 * count;
+    this.filling = { isList, from: this.tables.count, left, key: undefined, outer: this.filling };
+    this.used += isList ? 2 : 1;
   }
 
   /** Reads one value; of a table only the header. */
@@ -172,7 +145,7 @@ class Unpacker {
     return value;
   }
 
-  private started(count: number, isList: boolean): Table {
+  private started(count: number, isList: boolean): undefined {
     this.at++;
     return this.open(count, isList);
   }

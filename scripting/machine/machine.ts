@@ -10,6 +10,7 @@ import { isError } from '../../protocol/thrown.js';
 import type { Code } from './code.js';
 import { operandError } from './describe.js';
 import { type ErrorPlace, failure, LuaError, lineOf, OUT_OF_MEMORY } from './error.js';
+import { Layouts } from './layouts.js';
 import { execute } from './loop.js';
 import { concatenate, findMetamethod, isFunction, takeTest } from './operators.js';
 import { INTERPRETED, Outcome, type Region, type Translation } from './region.js';
@@ -50,6 +51,7 @@ export type Tick = () => boolean;
 
 export class Machine {
   readonly globals = new Table();
+  readonly layouts = new Layouts();
   /** The metatable of all strings. Other basic types have none. */
   stringMetatable: Table | null = null;
   main: Thread;

@@ -1,4 +1,10 @@
 /** Prints and parses numbers as Lua 5.1 does. */
+import { scratchBytes } from '../../protocol/bytes/byte-views.js';
+import { toLatin1, writeLatin1 } from '../../protocol/bytes/bytes.js';
+import { EXACT_TENS } from '../../protocol/bytes/exact-product.js';
+import { integerLength, writeInteger } from '../../protocol/bytes/numbers.js';
+
+const [MINUS, POINT, ZERO] = [0x2d, 0x2e, 0x30];
 
 /** Prints a mantissa and a decimal exponent in the layout of C's `%g` with `precision` digits. */
 function layOut(mantissa: string, exponent: number, precision: number): string {
@@ -47,31 +53,56 @@ export function formatGeneral(value: number, precision: number): string {
   return value < 0 ? `-${laidOut}` : laidOut;
 }
 
-/** Number of zeros before the first significant digit, for sizes from 1e-4. */
-function leadingZeros(size: number): number {
-  if (size >= 1) return 0;
-  if (size >= 0.01) return size >= 0.1 ? 1 : 2;
-  return size >= 0.001 ? 3 : 4;
+/** The digits of `tostring`, `..` and `print`, which print as C's `%.14g`. */
+export const USUAL_PRECISION = 14;
+/** The most bytes that `writeNumber` needs. */
+export const MAX_NUMBER_BYTES = 24;
+const SCRATCH = scratchBytes(MAX_NUMBER_BYTES);
+
+/** Prints a number with the usual precision. */
+export function formatNumber(value: number): string {
+  if ((value | 0) === value && value !== 0) return `${value | 0}`;
+  return toLatin1(SCRATCH, 0, writeNumber(value, SCRATCH, 0));
 }
 
-/** Prints a number as `tostring`, `..` and `print` do: C's `%.14g`. */
-export function formatNumber(value: number): string {
-  if ((value | 0) === value && value !== 0) return `${value}`;
-  if (value === 0) return Object.is(value, -0) ? '-0' : '0';
-  const size = value < 0 ? -value : value;
-  if (!(size >= 1e-4 && size < 9.9e13)) return formatGeneral(value, 14);
-  // The shortest digits of a number are those of `%.14g` if there are at most 14. With 15 the number may be a tie,
-  // which JavaScript rounds differently from C.
-  const shortest = `${value}`;
-  const digits = shortest.length - (value < 0 ? 2 : 1) - leadingZeros(size);
-  if (digits <= 14) return shortest;
-  if (digits === 15) return formatGeneral(value, 14);
-  const text = value.toPrecision(14);
-  let end = text.length;
-  if (!text.includes('.')) return text;
-  while (text.charCodeAt(end - 1) === 0x30) end--;
-  if (text.charCodeAt(end - 1) === 0x2e) end--;
-  return text.slice(0, end);
+/** As `formatNumber`. @returns The offset after the number. */
+export function writeNumber(value: number, into: Uint8Array, at: number): number {
+  if ((value | 0) === value && (value !== 0 || 1 / value > 0)) return writeInteger(value, into, at);
+  const size = Math.abs(value);
+  if (size >= 1e-4 && size < 9.9e13) {
+    const decimals = USUAL_PRECISION - digitsBeforePoint(size);
+    const scaled = size * (EXACT_TENS[decimals] as number);
+    const units = Math.round(scaled);
+    // The product is off by at most 1/128, which matters only near a tie.
+    if (Math.abs(scaled - units) < 0.49) {
+      if (value < 0) into[at++] = MINUS;
+      return writeDecimal(units, decimals, into, at);
+    }
+  }
+  const text = formatGeneral(value, USUAL_PRECISION);
+  writeLatin1(text, into, at);
+  return at + text.length;
+}
+
+/** For sizes from 1e-4. Zeros after the point count as negative digits. */
+function digitsBeforePoint(size: number): number {
+  if (size >= 1) return integerLength(Math.floor(size));
+  if (size >= 0.01) return size >= 0.1 ? 0 : -1;
+  return size >= 0.001 ? -2 : -3;
+}
+
+/** Writes `units` / 10^`decimals` without zeros at the end of the fraction. */
+function writeDecimal(units: number, decimals: number, into: Uint8Array, at: number): number {
+  const scale = EXACT_TENS[decimals] as number;
+  const whole = Math.floor(units / scale);
+  const fraction = units - whole * scale;
+  let end = writeInteger(whole, into, at);
+  if (fraction === 0) return end;
+  into[end++] = POINT;
+  for (let zeros = decimals - integerLength(fraction); zeros > 0; zeros--) into[end++] = ZERO;
+  end = writeInteger(fraction, into, end);
+  while (into[end - 1] === ZERO) end--;
+  return end;
 }
 
 const DECIMAL = /^[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?/;
@@ -104,8 +135,8 @@ export function readDouble(text: string): { value: number; length: number } | nu
  * @returns `undefined` when it is not a number.
  */
 export function parseNumber(text: string): number | undefined {
-  const whole = parseDigits(text);
-  if (whole >= 0) return whole;
+  const plain = parseDigits(text);
+  if (plain >= 0) return plain;
   const nul = text.indexOf('\0');
   if (nul >= 0) text = text.slice(0, nul);
   let start = 0;
@@ -120,16 +151,19 @@ export function parseNumber(text: string): number | undefined {
 /** Integers with up to this many digits are exact. */
 const EXACT_DIGITS = 15;
 
-/** The value of a text of a few decimal digits, as most arguments of scripts are; -1 for any other text. */
+/** The value of a few decimal digits with at most one point, as most arguments of scripts are; -1 for any other text. */
 function parseDigits(text: string): number {
   if (text.length === 0 || text.length > EXACT_DIGITS) return -1;
   let value = 0;
+  let point = -1;
   for (let i = 0; i < text.length; i++) {
-    const digit = text.charCodeAt(i) - 0x30;
-    if (digit < 0 || digit > 9) return -1;
-    value = value * 10 + digit;
+    const digit = text.charCodeAt(i) - ZERO;
+    if (digit >= 0 && digit <= 9) value = value * 10 + digit;
+    else if (digit === POINT - ZERO && point < 0 && i > 0) point = i;
+    else return -1;
   }
-  return value;
+  // The quotient of two exact numbers is rounded correctly.
+  return point < 0 ? value : value / (EXACT_TENS[text.length - 1 - point] as number);
 }
 
 /** The value of a digit in bases up to 36; 99 for other characters. */

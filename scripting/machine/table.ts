@@ -26,6 +26,8 @@ const SCANS_BEFORE_INDEX = 64;
 
 const NO_KEYS: LuaValue[] = [];
 const NO_HASHES: number[] = [];
+/** The array part of all tables that have none. */
+const NO_SLOTS: LuaValue[] = [undefined];
 
 /** The least power of two that is at least `size`, for sizes from 1. */
 function roundUp(size: number): number {
@@ -71,7 +73,7 @@ function zeros(size: number, zero: number): number[] {
 }
 
 /** Largest size of the array part. */
-const MAX_ARRAY = 2 ** 26;
+export const MAX_ARRAY = 2 ** 26;
 
 /** Approximate memory of a slot of the array part and of a node while a table grows, in bytes. */
 const SLOT_BYTES = 20;
@@ -139,10 +141,12 @@ export class Table {
   /** Node of the last key that `positionAfter` found, as the next call usually asks about it. */
   private walked = 0;
   private ownAddress = 0;
+  /** Whether `keys`, `hashes` and `index` are those of another table. */
+  private borrowsKeys = false;
 
   /** @param arraySize - Slots of the array part. @param nodes - Expected number of keys in the hash part. */
   constructor(arraySize = 0, nodes = 0) {
-    this.array = nils(arraySize + 1, undefined);
+    this.array = arraySize === 0 ? NO_SLOTS : nils(arraySize + 1, undefined);
     if (nodes > 0) this.allocate(nodes);
   }
 
@@ -204,17 +208,21 @@ export class Table {
     else this.set(n, value);
   }
 
-  /** Appends an element, which is not nil, to a new list. After the last one, `endList` must be called. */
-  append(value: LuaValue): void {
-    this.array.push(value);
+  /** An empty table with the array size that setting the keys 1 to `count` leads to. */
+  static grownTo(count: number): Table {
+    return new Table(count === 0 ? 0 : roundUp(count));
   }
 
-  /** Gives a list made with `append` the array size that it would have had with `set`. */
-  endList(): void {
-    const { array } = this;
-    if (array.length === 1) return;
-    const size = roundUp(array.length - 1);
-    while (array.length <= size) array.push(undefined);
+  /** A table with the same nodes, all of whose values are nil. This one must not get further keys. */
+  withSameKeys(): Table {
+    const table = new Table();
+    table.keys = this.keys;
+    table.hashes = this.hashes;
+    table.index = this.index;
+    table.borrowsKeys = true;
+    table.values = nils(this.keys.length, undefined);
+    table.lastFree = this.lastFree;
+    return table;
   }
 
   /** Sets the only key of a new, empty table. */
@@ -332,6 +340,7 @@ export class Table {
       this.moveIn(key, value, hash);
       return;
     }
+    if (this.borrowsKeys) this.copyKeys();
     const main = this.mainPosition(key, hash);
     if (this.values[main] === undefined) {
       this.replace(main, key, value, hash);
@@ -351,6 +360,13 @@ export class Table {
       this.replace(free, other, this.values[main], otherHash);
       this.replace(main, key, value, hash);
     }
+  }
+
+  private copyKeys(): void {
+    this.keys = this.keys.slice();
+    this.hashes = this.hashes.slice();
+    if (this.index !== null) this.makeIndex();
+    this.borrowsKeys = false;
   }
 
   /** Puts a key into a node, in place of any dead key. */
@@ -403,6 +419,7 @@ export class Table {
   }
 
   private resize(arraySize: number, nodes: number): void {
+    if (this.array === NO_SLOTS && arraySize > 0) this.array = nils(1, undefined);
     const { keys, values, hashes, array } = this;
     // At twice this size, JavaScript's own limit would end the process.
     if (arraySize > MAX_ARRAY) throw new RangeError('Cannot grow a table: it is too large');
@@ -431,6 +448,7 @@ export class Table {
 
   private allocate(nodes: number): void {
     this.walked = 0;
+    this.borrowsKeys = false;
     if (nodes === 0) {
       this.keys = this.values = NO_KEYS;
       this.hashes = NO_HASHES;

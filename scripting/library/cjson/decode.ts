@@ -5,15 +5,18 @@
  * bytes above 127 are copied unchanged.
  */
 
+import { toLatin1 } from '../../../protocol/bytes/bytes.js';
+import { parseUsualDecimal } from '../../../protocol/bytes/doubles.js';
+import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
-import { TextBuilder } from '../../auxiliary/text-builder.js';
+import { TableMaker } from '../../auxiliary/table-maker.js';
 import type { LuaError } from '../../machine/error.js';
 import { readDouble } from '../../machine/numbers.js';
 import { Bytes } from '../../machine/sizes.js';
-import { Table } from '../../machine/table.js';
+import type { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import type { LuaValue } from '../../machine/values.js';
-import { unescapePiece } from './escapes.js';
+import { unescapeFrom } from './escapes.js';
 import type { CjsonSettings } from './settings.js';
 
 const QUOTE = 0x22;
@@ -26,7 +29,11 @@ const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 const MINUS = 0x2d;
 const PLUS = 0x2b;
+const POINT = 0x2e;
 const ZERO = 0x30;
+const NINE = 0x39;
+const LETTER_E = 0x65;
+const LETTER_X = 0x78;
 const LETTER_U = 0x75;
 
 /** Only this many characters are looked at to find the end of a hexadecimal number. */
@@ -35,16 +42,18 @@ const MAX_NUMBER = 512;
 const DECIMAL = /[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?/y;
 
 /** From this length on, a regular expression finds the end of a string faster than a loop. */
-const LONG_STRING = 16;
+const LONG_STRING = 32;
 /** All bytes but quotes, backslashes and control characters. */
 const PLAIN_CHARACTERS = /[ !#-[\]-\xff]*/y;
 
+/** The bytes of the text and a NUL, which V8 reads faster than characters. Empty between calls. */
+const INPUT = new GrowingBytes(4096);
+
 /** A table that is partly read, and the table around it. */
 interface Filling {
-  readonly table: Table;
   readonly isList: boolean;
-  /** For an object: the key of the next value. */
-  key: string;
+  /** The index of its first item in the `TableMaker`. */
+  readonly from: number;
   readonly outer: Filling | null;
 }
 
@@ -53,7 +62,10 @@ export class JsonDecoder {
   private readonly settings: CjsonSettings;
   private readonly null: LuaValue;
   private readonly text: string;
-  private at = 0;
+  private readonly tables: TableMaker;
+  private bytes: Uint8Array = INPUT.bytes;
+  /** Offset of the next byte. */
+  at = 0;
   private filling: Filling | null = null;
   private depth = 0;
   /** Number of values on the Lua stack in Valkey, which limits the depth too. */
@@ -65,6 +77,7 @@ export class JsonDecoder {
     this.text = text;
     this.settings = settings;
     this.null = nothing;
+    this.tables = new TableMaker(thread.machine.layouts);
   }
 
   /** @throws {LuaError} */
@@ -73,50 +86,50 @@ export class JsonDecoder {
     if (text.length >= 2 && (text.charCodeAt(0) === 0 || text.charCodeAt(1) === 0)) {
       throw fail(this.thread, 'JSON parser does not support UTF-16 or UTF-32');
     }
-    this.skipSpace();
+    try {
+      INPUT.reserve(text.length + 1);
+      INPUT.text(text);
+      INPUT.byte(0);
+      this.bytes = INPUT.bytes;
+      return this.document();
+    } finally {
+      INPUT.empty();
+    }
+  }
+
+  private document(): LuaValue {
     let value = this.value();
-    while (this.filling !== null) value = this.fill(this.filling, value);
+    for (let { filling } = this; filling !== null; filling = this.filling) {
+      value = value === undefined ? this.value() : this.add(filling, value);
+    }
     if (this.skipSpace() !== 0) throw this.unexpected('the end');
     return value;
   }
 
-  /**
-   * Adds a value to the innermost table and reads the next one. If the value is that table itself, it was just
-   * opened, and its first value is read.
-   *
-   * @returns The value read, or the table if it has ended, which is then a value of the table around it.
-   */
-  private fill(filling: Filling, value: LuaValue): LuaValue {
-    const { table, isList } = filling;
-    if (value === table) {
-      this.at++;
-      if (this.skipSpace() === (isList ? CLOSE_ARRAY : CLOSE_OBJECT)) return this.close(filling);
-    } else {
-      this.thread.machine.allocate(isList ? Bytes.slot : Bytes.key);
-      if (isList) table.append(value);
-      else table.set(filling.key, value);
-      const code = this.skipSpace();
-      if (code === (isList ? CLOSE_ARRAY : CLOSE_OBJECT)) return this.close(filling);
-      if (code !== COMMA) throw this.unexpected(`comma or ${isList ? 'array' : 'object'} end`);
-      this.at++;
-      this.skipSpace();
-    }
-    if (!isList) filling.key = this.key();
-    return this.value();
+  /** Adds a value to the innermost table. @returns The table if it has ended; nil if another value follows. */
+  private add(filling: Filling, value: LuaValue): LuaValue {
+    const { isList } = filling;
+    this.thread.machine.allocate(isList ? Bytes.slot : Bytes.key);
+    this.tables.add(value);
+    const code = this.skipSpace();
+    if (code === (isList ? CLOSE_ARRAY : CLOSE_OBJECT)) return this.close(filling);
+    if (code !== COMMA) throw this.unexpected(`comma or ${isList ? 'array' : 'object'} end`);
+    this.at++;
+    if (!isList) this.key();
+    return undefined;
   }
 
   /** Ends the innermost table and returns it. */
-  private close(filling: Filling): Table {
+  private close({ isList, from, outer }: Filling): Table {
     this.at++;
     this.depth--;
-    this.used -= filling.isList ? 1 : 2;
-    if (filling.isList) filling.table.endList();
-    this.filling = filling.outer;
-    return filling.table;
+    this.used -= isList ? 1 : 2;
+    this.filling = outer;
+    return isList ? this.tables.list(from) : this.tables.map(from);
   }
 
-  /** Begins a table. `fill` reads its contents. */
-  private open(isList: boolean): Table {
+  /** Begins a table. Returns as `add`. */
+  private open(isList: boolean): LuaValue {
     const slots = isList ? 2 : 3;
     this.depth++;
     if (this.depth > this.settings.decodeMaxDepth || this.used + slots > MAX_STACK) {
@@ -125,27 +138,27 @@ export class JsonDecoder {
     }
     this.used += slots - 1;
     this.thread.machine.allocate(Bytes.table);
-    const table = new Table();
-    this.filling = { table, isList, key: '', outer: this.filling };
-    return table;
+    this.filling = { isList, from: this.tables.count, outer: this.filling };
+    this.at++;
+    if (this.skipSpace() === (isList ? CLOSE_ARRAY : CLOSE_OBJECT)) return this.close(this.filling);
+    if (!isList) this.key();
+    return undefined;
   }
 
   /** Reads a key and the colon after it. */
-  private key(): string {
-    if (this.text.charCodeAt(this.at) !== QUOTE) throw this.unexpected('object key string');
-    const key = this.string('object key string');
+  private key(): void {
+    if (this.skipSpace() !== QUOTE) throw this.unexpected('object key string');
+    this.tables.add(this.string('object key string'));
     if (this.skipSpace() !== COLON) throw this.unexpected('colon');
     this.at++;
-    this.skipSpace();
-    return key;
   }
 
   /** Skips white space. Returns the next byte; 0 at the end. */
   private skipSpace(): number {
-    const { text } = this;
     for (;;) {
-      const code = text.charCodeAt(this.at);
-      if (code !== 0x20 && code !== 0x0a && code !== 0x0d && code !== 0x09) return code || 0;
+      const code = this.bytes[this.at] as number;
+      if (code > 0x20 || (code !== 0x20 && code !== 0x0a && code !== 0x0d && code !== 0x09))
+        return code;
       this.at++;
     }
   }
@@ -161,7 +174,7 @@ export class JsonDecoder {
   }
 
   private tokenName(expected: string): string {
-    const code = this.text.charCodeAt(this.at) || 0;
+    const code = this.bytes[this.at] as number;
     switch (code) {
       case 0:
         return 'T_END';
@@ -186,39 +199,38 @@ export class JsonDecoder {
   }
 
   private wordName(code: number, expected: string): string {
-    if (this.text.startsWith('null', this.at)) return 'T_NULL';
-    if (this.text.startsWith('true', this.at) || this.text.startsWith('false', this.at)) {
-      return 'T_BOOLEAN';
-    }
+    if (this.skip('null')) return 'T_NULL';
+    if (this.skip('true') || this.skip('false')) return 'T_BOOLEAN';
     return this.startsNumber(code) && this.number(expected) !== undefined
       ? 'T_NUMBER'
       : 'invalid token';
   }
 
-  /** Reads the value that begins here; of a table only the opening bracket. */
+  /** Reads the next value. Of a table that is not empty it reads only the beginning, and returns nil. */
   private value(): LuaValue {
-    const { text, at } = this;
-    const code = text.charCodeAt(at);
+    const code = this.skipSpace();
     if (code === QUOTE) return this.string('value');
-    if (code === OPEN_OBJECT) return this.open(false);
-    if (code === OPEN_ARRAY) return this.open(true);
-    if (this.startsNumber(code)) {
-      const number = this.number('value');
-      if (number !== undefined) return number;
+    if (code === OPEN_OBJECT || code === OPEN_ARRAY) return this.open(code === OPEN_ARRAY);
+    if (code > NINE) {
+      if (this.skip('null')) return this.null;
+      if (this.skip('true')) return true;
+      if (this.skip('false')) return false;
     }
-    if (text.startsWith('null', at)) return this.word(4, this.null);
-    if (text.startsWith('true', at)) return this.word(4, true);
-    if (text.startsWith('false', at)) return this.word(5, false);
-    throw this.unexpected('value');
+    const number = this.startsNumber(code) ? this.number('value') : undefined;
+    if (number === undefined) throw this.unexpected('value');
+    return number;
   }
 
-  private word(length: number, value: LuaValue): LuaValue {
-    this.at += length;
-    return value;
+  /** Skips a word if it follows. */
+  private skip(word: string): boolean {
+    const { bytes, at } = this;
+    for (let i = 0; i < word.length; i++) if (bytes[at + i] !== word.charCodeAt(i)) return false;
+    this.at = at + word.length;
+    return true;
   }
 
   private startsNumber(code: number): boolean {
-    if ((code >= ZERO && code <= 0x39) || code === MINUS) return true;
+    if ((code >= ZERO && code <= NINE) || code === MINUS) return true;
     if (!this.settings.decodeInvalidNumbers) return false;
     const letter = code | 32;
     return code === PLUS || letter === 0x69 || letter === 0x6e;
@@ -226,19 +238,28 @@ export class JsonDecoder {
 
   /** Reads a number. Returns `undefined` for a word that begins like `inf` or `nan` but is neither. */
   private number(expected: string): number | undefined {
-    const { text, at } = this;
-    const code = text.charCodeAt(at);
-    if (code > 0x39 && !/^(?:inf|nan)/i.test(text.slice(at, at + 3))) return undefined;
+    const { bytes, text, at } = this;
+    let next = bytes[at] as number;
+    if (next > NINE && !/^(?:inf|nan)/i.test(text.slice(at, at + 3))) return undefined;
     if (!this.settings.decodeInvalidNumbers && this.isInvalid()) {
       throw this.error(expected, 'invalid number', at);
     }
+    let end = at;
+    do next = bytes[++end] as number;
+    while ((next >= ZERO && next <= NINE) || next === POINT);
+    const isPlain = (next | 32) !== LETTER_E && (next | 32) !== LETTER_X;
+    const usual = isPlain ? parseUsualDecimal(bytes, at, end) : Number.NaN;
+    if (Number.isNaN(usual)) return this.otherNumber(expected);
+    this.at = end;
+    return usual;
+  }
+
+  private otherNumber(expected: string): number {
+    const { bytes, text, at } = this;
     DECIMAL.lastIndex = at;
-    if (DECIMAL.test(text)) {
-      const end = DECIMAL.lastIndex;
-      if ((text.charCodeAt(end) | 32) !== 0x78) {
-        this.at = end;
-        return Number(text.slice(at, end));
-      }
+    if (DECIMAL.test(text) && ((bytes[DECIMAL.lastIndex] as number) | 32) !== LETTER_X) {
+      this.at = DECIMAL.lastIndex;
+      return Number(text.slice(at, this.at));
     }
     const read = readDouble(text.slice(at, at + MAX_NUMBER));
     if (read === null) throw this.error(expected, 'invalid number', at);
@@ -254,31 +275,31 @@ export class JsonDecoder {
 
   /** Reads the string that begins here. */
   private string(expected: string): string {
-    const { text } = this;
-    let from = this.at + 1;
-    let out: TextBuilder | null = null;
-    for (let at = from; ; at++) {
-      if (at - from === LONG_STRING) {
-        PLAIN_CHARACTERS.lastIndex = at;
-        if (PLAIN_CHARACTERS.test(text)) at = PLAIN_CHARACTERS.lastIndex;
-      }
-      const code = text.charCodeAt(at);
-      if (code === QUOTE) {
-        this.at = at + 1;
-        if (out === null) return text.slice(from, at);
-        out.add(text.slice(from, at));
-        return out.end();
-      }
-      if (code === BACKSLASH) {
-        out ??= new TextBuilder(this.thread.machine);
-        if (from < at) out.add(text.slice(from, at));
-        from = unescapePiece(out, text, at);
-        if (from === at) {
-          const kind = text.charCodeAt(at + 1) === LETTER_U ? 'unicode escape' : 'escape';
-          throw this.error(expected, `invalid ${kind} code`, at);
-        }
-        at = from - 1;
-      } else if (!(code > 0)) throw this.error(expected, 'unexpected end of string', at);
+    const { bytes, text } = this;
+    const from = this.at + 1;
+    let at = from;
+    for (let code = bytes[at]; code !== QUOTE; code = bytes[at]) {
+      if (code === BACKSLASH || code === 0) return this.escapedString(expected, from, at);
+      if (++at - from !== LONG_STRING) continue;
+      PLAIN_CHARACTERS.lastIndex = at;
+      if (PLAIN_CHARACTERS.test(text)) at = PLAIN_CHARACTERS.lastIndex;
     }
+    this.at = at + 1;
+    return text.slice(from, at);
+  }
+
+  /** Reads the rest of a string that begins at `from`, and is plain up to `at`. */
+  private escapedString(expected: string, from: number, at: number): string {
+    const { bytes } = this;
+    this.at = at;
+    const end = unescapeFrom(bytes, this);
+    if (bytes[this.at] === 0) throw this.error(expected, 'unexpected end of string', this.at);
+    if (bytes[this.at] === BACKSLASH) {
+      const kind = bytes[this.at + 1] === LETTER_U ? 'unicode escape' : 'escape';
+      throw this.error(expected, `invalid ${kind} code`, this.at);
+    }
+    this.at++;
+    this.thread.machine.charge(end - from);
+    return toLatin1(bytes, from, end);
   }
 }

@@ -1,19 +1,25 @@
 /** Encodes values as JSON. Nested tables are kept in a list of our own, not on JavaScript's stack. */
 
 import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
+import { ByteWriter, OUTPUT } from '../../auxiliary/byte-writer.js';
 import { listExtent } from '../../auxiliary/list-extent.js';
-import { TextBuilder } from '../../auxiliary/text-builder.js';
 import { typeName } from '../../machine/describe.js';
 import type { LuaError } from '../../machine/error.js';
-import { formatGeneral, formatNumber } from '../../machine/numbers.js';
+import {
+  formatGeneral,
+  formatNumber,
+  MAX_NUMBER_BYTES,
+  USUAL_PRECISION,
+  writeNumber,
+} from '../../machine/numbers.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import { type LuaValue, Userdata } from '../../machine/values.js';
 import { addQuoted } from './escapes.js';
 import { type CjsonSettings, InvalidNumbers } from './settings.js';
 
-/** The default number of digits, which is that of `tostring`. */
-const USUAL_PRECISION = 14;
+const [QUOTE, COMMA, COLON] = [0x22, 0x2c, 0x3a];
+const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 /** A table that is partly written, and the table around it. */
 interface Level {
@@ -32,13 +38,13 @@ interface Level {
 export class JsonEncoder {
   private readonly thread: Thread;
   private readonly settings: CjsonSettings;
-  private readonly out: TextBuilder;
+  private readonly out: ByteWriter;
   private level: Level | null = null;
 
   constructor(thread: Thread, settings: CjsonSettings) {
     this.thread = thread;
     this.settings = settings;
-    this.out = new TextBuilder(thread.machine);
+    this.out = new ByteWriter(thread.machine);
   }
 
   /** Returns a value as JSON, with as many pauses as necessary. @throws {LuaError} */
@@ -49,9 +55,12 @@ export class JsonEncoder {
 
   private goOn(thread: Thread): number {
     for (let level = this.level; level !== null; level = this.level) {
-      if (--thread.machine.budget < 0) return thread.pauseThen((later) => this.goOn(later));
+      if (--thread.machine.budget < 0) {
+        this.out.flush();
+        return thread.pauseThen((later) => this.goOn(later));
+      }
       if (!(level.length > 0 ? this.elements(level) : this.pairs(level))) continue;
-      this.out.add(level.length > 0 ? ']' : '}');
+      this.out.byte(level.length > 0 ? CLOSE_ARRAY : CLOSE_OBJECT);
       this.level = level.outer;
     }
     return thread.answer(this.out.end());
@@ -60,11 +69,11 @@ export class JsonEncoder {
   /** Writes a value; of a table only the opening bracket. */
   private add(value: LuaValue): void {
     if (typeof value === 'string') addQuoted(this.out, value);
-    else if (typeof value === 'number') this.out.add(this.number(value));
+    else if (typeof value === 'number') this.number(value);
     else if (value instanceof Table) this.open(value);
-    else if (typeof value === 'boolean') this.out.add(value ? 'true' : 'false');
+    else if (typeof value === 'boolean') this.out.text(value ? 'true' : 'false');
     else if (value === undefined || (value instanceof Userdata && isNull(value))) {
-      this.out.add('null');
+      this.out.text('null');
     } else throw this.refusal(value, 'type not supported');
   }
 
@@ -72,17 +81,21 @@ export class JsonEncoder {
     return fail(this.thread, `Cannot serialise ${typeName(value)}: ${reason}`);
   }
 
-  private number(value: number): string {
-    const { encodeInvalidNumbers, numberPrecision } = this.settings;
-    if (!Number.isFinite(value)) {
-      if (encodeInvalidNumbers === InvalidNumbers.null) return 'null';
-      if (encodeInvalidNumbers === InvalidNumbers.refused) {
-        throw this.refusal(value, 'must not be NaN or Inf');
-      }
-      return Number.isNaN(value) ? 'nan' : formatNumber(value);
+  private number(value: number): void {
+    const { out } = this;
+    const { numberPrecision } = this.settings;
+    if (!Number.isFinite(value)) out.text(this.invalidNumber(value));
+    else if (numberPrecision !== USUAL_PRECISION) out.text(formatGeneral(value, numberPrecision));
+    else out.used = writeNumber(value, OUTPUT, out.reserve(MAX_NUMBER_BYTES));
+  }
+
+  private invalidNumber(value: number): string {
+    const { encodeInvalidNumbers } = this.settings;
+    if (encodeInvalidNumbers === InvalidNumbers.null) return 'null';
+    if (encodeInvalidNumbers === InvalidNumbers.refused) {
+      throw this.refusal(value, 'must not be NaN or Inf');
     }
-    if (numberPrecision === USUAL_PRECISION) return formatNumber(value);
-    return formatGeneral(value, numberPrecision);
+    return Number.isNaN(value) ? 'nan' : formatNumber(value);
   }
 
   private open(table: Table): void {
@@ -94,7 +107,7 @@ export class JsonEncoder {
     }
     const length = this.arrayLength(table);
     this.level = { table, length, at: 0, isEmpty: true, depth, used, outer };
-    this.out.add(length > 0 ? '[' : '{');
+    this.out.byte(length > 0 ? OPEN_ARRAY : OPEN_OBJECT);
   }
 
   /** The largest index of a table that is encoded as an array; 0 for an object. */
@@ -115,7 +128,7 @@ export class JsonEncoder {
     const { machine } = this.thread;
     const { table, length } = level;
     while (level.at < length) {
-      if (level.at++ > 0) this.out.add(',');
+      if (level.at++ > 0) this.out.byte(COMMA);
       this.add(table.get(level.at));
       if (this.level !== level || --machine.budget < 0) return false;
     }
@@ -131,7 +144,7 @@ export class JsonEncoder {
       const at = level.at++;
       const value = at < slots ? array[at + 1] : values[at - slots];
       if (value === undefined) continue;
-      if (!level.isEmpty) this.out.add(',');
+      if (!level.isEmpty) this.out.byte(COMMA);
       level.isEmpty = false;
       this.key(at < slots ? at + 1 : keys[at - slots]);
       this.add(value);
@@ -142,9 +155,12 @@ export class JsonEncoder {
 
   private key(key: LuaValue): void {
     if (typeof key === 'string') addQuoted(this.out, key);
-    else if (typeof key === 'number') this.out.add(`"${this.number(key)}"`);
-    else throw this.refusal(key, 'table key must be a number or string');
-    this.out.add(':');
+    else if (typeof key === 'number') {
+      this.out.byte(QUOTE);
+      this.number(key);
+      this.out.byte(QUOTE);
+    } else throw this.refusal(key, 'table key must be a number or string');
+    this.out.byte(COLON);
   }
 }
 

@@ -1,9 +1,8 @@
 /**
- * Escapes and unescapes JSON strings in buffers, a piece at a time. A serialized job has an escape every few characters,
- * and joining a string for each is slow. Strings have one character per byte.
+ * Escapes and unescapes JSON strings in buffers. A serialized job has an escape every few characters, and joining a
+ * string for each is slow. Strings have one character per byte.
  */
 import { withView } from '../../../protocol/bytes/byte-views.js';
-import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import {
   copyPlain,
   ESCAPED_BYTES,
@@ -13,16 +12,17 @@ import {
   writeEscape,
   writeUtf8,
 } from '../../../protocol/bytes/json-escapes.js';
-import type { TextBuilder } from '../../auxiliary/text-builder.js';
+import { type ByteWriter, OUTPUT } from '../../auxiliary/byte-writer.js';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const HEX_DIGITS = '0123456789abcdef';
 
 const PIECE_BYTES = 2048;
-/** Both are unused between calls. */
+/** Unused between calls. */
 const INPUT = withView(Buffer.alloc(PIECE_BYTES));
-const OUTPUT = withView(Buffer.alloc(PIECE_BYTES * UNICODE_ESCAPE_BYTES));
+/** Up to this length, a loop over the characters is faster than native calls. */
+const SHORT_TEXT = 64;
 
 /** Characters that must be escaped: control characters, quotes, both slashes. */
 const SPECIAL = /[^ !#-.0-[\]-~\x80-\xff]/;
@@ -31,60 +31,59 @@ const IS_SPECIAL = Uint8Array.from({ length: 256 }, (_, byte) =>
 );
 
 /** Appends a string with its quotes and escapes. */
-export function addQuoted(out: TextBuilder, text: string): void {
-  if (!SPECIAL.test(text)) return out.add(`"${text}"`);
-  out.add('"');
-  for (let at = 0; at < text.length; at += PIECE_BYTES)
-    out.add(escapePiece(text.slice(at, at + PIECE_BYTES)));
-  out.add('"');
+export function addQuoted(out: ByteWriter, text: string): void {
+  const { length } = text;
+  out.byte(QUOTE);
+  if (length <= SHORT_TEXT) {
+    let used = out.reserve(length * UNICODE_ESCAPE_BYTES);
+    for (let at = 0; at < length; at++) used = writeByte(text.charCodeAt(at), used);
+    out.used = used;
+  } else if (SPECIAL.test(text)) {
+    for (let at = 0; at < length; at += PIECE_BYTES)
+      addPiece(out, text.slice(at, at + PIECE_BYTES));
+  } else out.text(text);
+  out.byte(QUOTE);
 }
 
-function escapePiece(piece: string): string {
+function addPiece(out: ByteWriter, piece: string): void {
   const length = INPUT.write(piece, 'latin1');
-  let used = 0;
+  let used = out.reserve(length * UNICODE_ESCAPE_BYTES);
   for (let at = 0; at < length; at++) {
     const plain = copyPlain(INPUT.view, at, length - 1, OUTPUT.view, used, true);
     at += plain;
-    used += plain;
-    const byte = INPUT[at] as number;
-    if (IS_SPECIAL[byte] === 0) OUTPUT[used++] = byte;
-    else used = writeEscape(byte, HEX_DIGITS, OUTPUT, used);
+    used = writeByte(INPUT[at] as number, used + plain);
   }
-  return used === length ? piece : toLatin1(OUTPUT, 0, used);
+  out.used = used;
+}
+
+/** Writes a byte or its escape, and returns the offset after it. */
+function writeByte(byte: number, at: number): number {
+  if (IS_SPECIAL[byte] !== 0) return writeEscape(byte, HEX_DIGITS, OUTPUT, at);
+  OUTPUT[at] = byte;
+  return at + 1;
 }
 
 /**
- * Appends the contents of a piece of a JSON string. It stops before a quote, a NUL byte, or an escape that is invalid or
- * crosses the end of the piece.
+ * Replaces the escapes of a JSON string in place. It stops before a quote, a NUL byte, or an invalid escape.
  *
- * @returns The offset where it stopped.
+ * @param place - `at` is where to begin, and is set to where it stopped.
+ * @returns The end of the result, which begins at the same offset.
  */
-export function unescapePiece(out: TextBuilder, text: string, from: number): number {
-  const length = INPUT.write(text.slice(from, from + PIECE_BYTES), 'latin1');
-  let used = 0;
-  let at = 0;
-  while (at < length) {
-    const plain = copyPlain(INPUT.view, at, length - 1, OUTPUT.view, used, false);
-    at += plain;
-    used += plain;
-    const byte = INPUT[at] as number;
-    if (byte !== BACKSLASH) {
-      if (byte === QUOTE || byte === 0) break;
-      OUTPUT[used++] = byte;
-      at++;
+export function unescapeFrom(bytes: Uint8Array, place: { at: number }): number {
+  let { at } = place;
+  let used = at;
+  for (let byte = bytes[at] as number; byte !== QUOTE && byte !== 0; byte = bytes[at] as number) {
+    const meant = byte === BACKSLASH ? (ESCAPED_BYTES[bytes[at + 1] as number] as number) : byte;
+    if (meant !== 0) {
+      bytes[used++] = meant;
+      at += byte === BACKSLASH ? 2 : 1;
       continue;
     }
-    const escaped = at + 1 < length ? (ESCAPED_BYTES[INPUT[at + 1] as number] as number) : 0;
-    if (escaped !== 0) {
-      OUTPUT[used++] = escaped;
-      at += 2;
-      continue;
-    }
-    const codePoint = escapedCodePoint(INPUT, at, length);
+    const codePoint = escapedCodePoint(bytes, at, bytes.length);
     if (codePoint < 0) break;
-    used = writeUtf8(codePoint, OUTPUT, used);
+    used = writeUtf8(codePoint, bytes, used);
     at += escapeLength(codePoint);
   }
-  out.add(toLatin1(OUTPUT, 0, used));
-  return from + at;
+  place.at = at;
+  return used;
 }
