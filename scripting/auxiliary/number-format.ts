@@ -4,6 +4,7 @@
  * JavaScript's `toFixed` and `toExponential` give up to 100 exact digits, as C does, with two differences: they round
  * ties up and not to the even digit, and from 1e21 on `toFixed` prints an exponent.
  */
+import { toFixed } from '../../protocol/bytes/doubles.js';
 
 /** A conversion specification, such as `%-+ #05.2f`. */
 export class Conversion {
@@ -111,7 +112,8 @@ function fixed(value: number, precision: number): string {
     const whole = BigInt(value).toString();
     return precision > 0 ? `${whole}.${'0'.repeat(precision)}` : whole;
   }
-  const text = value.toFixed(precision);
+  if (precision === 0 && Number.isSafeInteger(value)) return `${value}`;
+  const text = toFixed(value, precision);
   return isTie(value, precision) ? toEven(text, text.length - 1) : text;
 }
 

@@ -1,18 +1,28 @@
 /**
- * Builds long strings from many short pieces.
+ * Builds strings from many pieces.
  *
  * V8 joins strings only when necessary. Until then each piece needs more memory than its characters, and a script
- * could fill the memory with a string that is not even long. So the pieces are joined from time to time, and their
- * memory is accounted for.
+ * could fill the memory with a string that is not even long. So short pieces are collected as bytes, the others are
+ * joined from time to time, and their memory is accounted for.
  */
+import { withView } from '../../protocol/bytes/byte-views.js';
+import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import type { Machine } from '../machine/machine.js';
+import { MAX_NUMBER_BYTES, writeNumber } from '../machine/numbers.js';
 
 /** Size at which pieces are joined, in bytes. */
 const CHUNK = 16 * 1024;
 /** From this size on the length of the whole string is checked. In bytes. */
 const LONG = 64 * 1024 * 1024;
+/** Longer pieces are not copied to `OUTPUT`. */
+const MAX_COPIED = 24;
+
+/** The last bytes of the string. All builders share it, so each must `flush` before it pauses or calls Lua. */
+export const OUTPUT = withView(Buffer.alloc(CHUNK));
 
 export class TextBuilder {
+  /** Number of bytes in `OUTPUT`. */
+  used = 0;
   private readonly machine: Machine;
   private done = '';
   private chunk = '';
@@ -23,12 +33,46 @@ export class TextBuilder {
 
   /** Length so far. */
   get length(): number {
-    return this.done.length + this.chunk.length;
+    return this.done.length + this.chunk.length + this.used;
   }
 
-  /** Appends text. @throws {LuaError} When the string gets too long, or memory is short. */
-  add(text: string): void {
-    this.chunk += text;
+  /** Makes room in `OUTPUT`, and returns the offset at which to write. The caller then sets `used`. */
+  reserve(bytes: number): number {
+    if (this.used + bytes > CHUNK) this.flush();
+    return this.used;
+  }
+
+  byte(value: number): void {
+    OUTPUT[this.reserve(1)] = value;
+    this.used++;
+  }
+
+  /** Appends a number as `tostring` prints it. */
+  number(value: number): void {
+    this.used = writeNumber(value, OUTPUT, this.reserve(MAX_NUMBER_BYTES));
+  }
+
+  /** Appends `text[from, to)`. @throws {LuaError} When the string gets too long, or memory is short. */
+  add(text: string, from = 0, to = text.length): void {
+    if (to - from > MAX_COPIED) {
+      this.flush();
+      this.append(text.slice(from, to));
+      return;
+    }
+    let used = this.reserve(to - from);
+    for (let at = from; at < to; at++) OUTPUT[used++] = text.charCodeAt(at);
+    this.used = used;
+  }
+
+  /** Frees `OUTPUT` for other builders. */
+  flush(): void {
+    if (this.used === 0) return;
+    this.append(toLatin1(OUTPUT, 0, this.used));
+    this.used = 0;
+  }
+
+  private append(piece: string): void {
+    this.chunk += piece;
     if (this.chunk.length > CHUNK) this.join();
   }
 
@@ -42,6 +86,7 @@ export class TextBuilder {
 
   /** Returns the string. @throws {LuaError} When it is too long. */
   end(): string {
+    this.flush();
     if (this.done === '') {
       this.machine.charge(this.chunk.length);
       return this.chunk;

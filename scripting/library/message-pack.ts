@@ -2,8 +2,8 @@
 
 import { argumentError, register } from '../auxiliary/arguments.js';
 import { doubleBytes, floatBytes } from '../auxiliary/binary.js';
-import { ByteWriter, OUTPUT } from '../auxiliary/byte-writer.js';
 import { listExtent } from '../auxiliary/list-extent.js';
+import { OUTPUT, TextBuilder } from '../auxiliary/text-builder.js';
 import type { Machine } from '../machine/machine.js';
 import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
@@ -31,16 +31,16 @@ function countPresent(values: readonly LuaValue[]): number {
 }
 
 class Packer {
-  readonly out: ByteWriter;
+  readonly out: TextBuilder;
 
   constructor(thread: Thread) {
-    this.out = new ByteWriter(thread.machine);
+    this.out = new TextBuilder(thread.machine);
   }
 
   add(value: LuaValue, depth: number): void {
     if (typeof value === 'string') {
       this.header(0xa0, 32, TEXT, value.length);
-      this.out.text(value);
+      this.out.add(value);
     } else if (typeof value === 'number') this.number(value);
     else if (typeof value === 'boolean') this.out.byte(value ? 0xc3 : 0xc2);
     else if (value instanceof Table && depth < MAX_DEPTH) this.table(value, depth + 1);
@@ -68,8 +68,8 @@ class Packer {
 
   private number(value: number): void {
     if (Number.isInteger(value) && value >= -TWO_63 && value < TWO_63) this.integer(value);
-    else if (Math.fround(value) === value) this.out.text(`\xca${floatBytes(value, false)}`);
-    else this.out.text(`\xcb${doubleBytes(value, false)}`);
+    else if (Math.fround(value) === value) this.out.add(`\xca${floatBytes(value, false)}`);
+    else this.out.add(`\xcb${doubleBytes(value, false)}`);
   }
 
   private integer(value: number): void {

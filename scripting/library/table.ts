@@ -14,7 +14,6 @@ import {
 import { TextBuilder } from '../auxiliary/text-builder.js';
 import { typeName } from '../machine/describe.js';
 import type { Machine } from '../machine/machine.js';
-import { formatNumber } from '../machine/numbers.js';
 import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
 import type { LuaValue, NativeBody } from '../machine/values.js';
@@ -29,7 +28,7 @@ const concat: NativeBody = (thread) => {
   for (let i = from; i <= to; i++) {
     const value = table.get(i);
     if (typeof value === 'string') out.add(value);
-    else if (typeof value === 'number') out.add(formatNumber(value));
+    else if (typeof value === 'number') out.number(value);
     else {
       const problem = `invalid value (${typeName(value)}) at index ${i} in table for 'concat'`;
       throw fail(thread, problem);

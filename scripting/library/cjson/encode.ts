@@ -1,17 +1,11 @@
 /** Encodes values as JSON. Nested tables are kept in a list of our own, not on JavaScript's stack. */
 
 import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
-import { ByteWriter, OUTPUT } from '../../auxiliary/byte-writer.js';
 import { listExtent } from '../../auxiliary/list-extent.js';
+import { TextBuilder } from '../../auxiliary/text-builder.js';
 import { typeName } from '../../machine/describe.js';
 import type { LuaError } from '../../machine/error.js';
-import {
-  formatGeneral,
-  formatNumber,
-  MAX_NUMBER_BYTES,
-  USUAL_PRECISION,
-  writeNumber,
-} from '../../machine/numbers.js';
+import { formatGeneral, formatNumber, USUAL_PRECISION } from '../../machine/numbers.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import { type LuaValue, Userdata } from '../../machine/values.js';
@@ -38,13 +32,13 @@ interface Level {
 export class JsonEncoder {
   private readonly thread: Thread;
   private readonly settings: CjsonSettings;
-  private readonly out: ByteWriter;
+  private readonly out: TextBuilder;
   private level: Level | null = null;
 
   constructor(thread: Thread, settings: CjsonSettings) {
     this.thread = thread;
     this.settings = settings;
-    this.out = new ByteWriter(thread.machine);
+    this.out = new TextBuilder(thread.machine);
   }
 
   /** Returns a value as JSON, with as many pauses as necessary. @throws {LuaError} */
@@ -71,9 +65,9 @@ export class JsonEncoder {
     if (typeof value === 'string') addQuoted(this.out, value);
     else if (typeof value === 'number') this.number(value);
     else if (value instanceof Table) this.open(value);
-    else if (typeof value === 'boolean') this.out.text(value ? 'true' : 'false');
+    else if (typeof value === 'boolean') this.out.add(value ? 'true' : 'false');
     else if (value === undefined || (value instanceof Userdata && isNull(value))) {
-      this.out.text('null');
+      this.out.add('null');
     } else throw this.refusal(value, 'type not supported');
   }
 
@@ -84,9 +78,9 @@ export class JsonEncoder {
   private number(value: number): void {
     const { out } = this;
     const { numberPrecision } = this.settings;
-    if (!Number.isFinite(value)) out.text(this.invalidNumber(value));
-    else if (numberPrecision !== USUAL_PRECISION) out.text(formatGeneral(value, numberPrecision));
-    else out.used = writeNumber(value, OUTPUT, out.reserve(MAX_NUMBER_BYTES));
+    if (!Number.isFinite(value)) out.add(this.invalidNumber(value));
+    else if (numberPrecision !== USUAL_PRECISION) out.add(formatGeneral(value, numberPrecision));
+    else out.number(value);
   }
 
   private invalidNumber(value: number): string {

@@ -12,7 +12,7 @@ import {
   writeEscape,
   writeUtf8,
 } from '../../../protocol/bytes/json-escapes.js';
-import { type ByteWriter, OUTPUT } from '../../auxiliary/byte-writer.js';
+import { OUTPUT, type TextBuilder } from '../../auxiliary/text-builder.js';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -31,7 +31,7 @@ const IS_SPECIAL = Uint8Array.from({ length: 256 }, (_, byte) =>
 );
 
 /** Appends a string with its quotes and escapes. */
-export function addQuoted(out: ByteWriter, text: string): void {
+export function addQuoted(out: TextBuilder, text: string): void {
   const { length } = text;
   out.byte(QUOTE);
   if (length <= SHORT_TEXT) {
@@ -41,11 +41,11 @@ export function addQuoted(out: ByteWriter, text: string): void {
   } else if (SPECIAL.test(text)) {
     for (let at = 0; at < length; at += PIECE_BYTES)
       addPiece(out, text.slice(at, at + PIECE_BYTES));
-  } else out.text(text);
+  } else out.add(text);
   out.byte(QUOTE);
 }
 
-function addPiece(out: ByteWriter, piece: string): void {
+function addPiece(out: TextBuilder, piece: string): void {
   const length = INPUT.write(piece, 'latin1');
   let used = out.reserve(length * UNICODE_ESCAPE_BYTES);
   for (let at = 0; at < length; at++) {

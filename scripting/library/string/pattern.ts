@@ -11,23 +11,21 @@ export type ByteSet = Uint8Array;
 export const Kind = {
   /** A byte of a set, repeated as `repeat` says. */
   single: 0,
-  /** A given byte, repeated as `repeat` says. */
-  byte: 1,
-  openCapture: 2,
-  openPosition: 3,
-  closeCapture: 4,
+  openCapture: 1,
+  openPosition: 2,
+  closeCapture: 3,
   /** The end of the pattern. */
-  end: 5,
+  end: 4,
   /** `$` at the end. */
-  endOfText: 6,
+  endOfText: 5,
   /** `%b()`. */
-  balanced: 7,
+  balanced: 6,
   /** `%f[set]`. */
-  frontier: 8,
+  frontier: 7,
   /** `%1`. */
-  backReference: 9,
+  backReference: 8,
   /** Raises the item's `error`. */
-  malformed: 10,
+  malformed: 9,
 } as const;
 
 export const Repeat = { once: 0, optional: 1, star: 2, plus: 3, lazy: 4 } as const;
@@ -36,12 +34,14 @@ export interface Item {
   readonly kind: number;
   readonly repeat: number;
   readonly set: ByteSet;
-  /** The byte, the index of the capture, or the opening byte of `%b`. */
+  /** The only byte of the set or -1, the index of the capture, or the opening byte of `%b`. */
   readonly a: number;
   /** The closing byte of `%b`. */
   readonly b: number;
   readonly error: string;
-  /** For a greedy item: whether it never has to give back a byte, since the next item cannot match any of them. */
+  /** The bytes before which the rest of the pattern may match. It may also at the end. */
+  next: ByteSet;
+  /** For a greedy item: whether it never has to give back a byte, since the rest always matches, or never before one of its bytes. */
   final: boolean;
 }
 
@@ -50,18 +50,34 @@ export interface Pattern {
   readonly anchored: boolean;
   /** The items. The last one is `end`, `endOfText` or `malformed`. */
   readonly items: readonly Item[];
-  /** The set of bytes with which a match can begin; null when there is no such set. */
-  readonly first: ByteSet | null;
+  readonly captures: number;
+  /** The bytes before which the pattern may match. It may also at the end. */
+  readonly first: ByteSet;
   /** The byte with which every match begins; -1 when there is none. */
   readonly firstByte: number;
 }
 
 const PERCENT = 0x25;
-const NO_SET: ByteSet = new Uint8Array(0);
+/** Maximum number of captures of a pattern. */
+const MAX_CAPTURES = 32;
+/** Length of the longest pattern that is cached and optimized, in bytes. */
+const LONG_PATTERN = 1000;
+
+const NO_BYTE: ByteSet = new Uint8Array(256);
+const ANY_BYTE: ByteSet = new Uint8Array(256).fill(1);
+/** Each window of 256 entries is the set of one byte. */
+const ONE_BYTE = new Uint8Array(511).fill(1, 255, 256);
+const SETS_OF_BYTES = Array.from(NO_BYTE, (_, byte) => ONE_BYTE.subarray(255 - byte, 511 - byte));
 
 function item(kind: number, fields: Partial<Item> = {}): Item {
-  return { kind, repeat: Repeat.once, set: NO_SET, a: 0, b: 0, error: '', final: false, ...fields };
+  const { repeat = Repeat.once, set = NO_BYTE, a = -1, b = 0, error = '' } = fields;
+  return { kind, repeat, set, a, b, error, next: ANY_BYTE, final: false };
 }
+
+const isCapture = ({ kind }: Item): boolean =>
+  kind >= Kind.openCapture && kind <= Kind.closeCapture;
+const isRequired = ({ kind, repeat }: Item): boolean =>
+  kind === Kind.single && (repeat === Repeat.once || repeat === Repeat.plus);
 
 const isUpper = (code: number): boolean => code >= 0x41 && code <= 0x5a;
 const isLower = (code: number): boolean => code >= 0x61 && code <= 0x7a;
@@ -85,13 +101,28 @@ const CLASSES: Readonly<Record<string, (code: number) => boolean>> = {
   z: (code) => code === 0,
 };
 
-/** Whether some byte matches both items. */
-function haveCommon(one: Item, other: Item): boolean {
-  if (one.kind === Kind.byte) {
-    return other.kind === Kind.byte ? one.a === other.a : other.set[one.a] === 1;
+/** Sets `next` and `final` of the items, and returns `Pattern.first`. */
+function lookAhead(items: readonly Item[]): ByteSet {
+  let next = ANY_BYTE;
+  let isCertain = false;
+  for (const each of items.toReversed()) {
+    if (isCapture(each)) continue;
+    const { kind, repeat, set } = each;
+    each.next = next;
+    each.final = isCertain || (repeat !== Repeat.once && !haveCommon(set, next));
+    isCertain = kind === Kind.end;
+    if (kind !== Kind.single) next = kind === Kind.endOfText ? NO_BYTE : ANY_BYTE;
+    else next = isRequired(each) ? set : union(set, next);
   }
-  if (other.kind === Kind.byte) return one.set[other.a] === 1;
-  return one.set.some((member, byte) => member === 1 && other.set[byte] === 1);
+  return next;
+}
+
+function haveCommon(one: ByteSet, other: ByteSet): boolean {
+  return one.some((member, byte) => member === 1 && other[byte] === 1);
+}
+
+function union(one: ByteSet, other: ByteSet): ByteSet {
+  return other === ANY_BYTE ? other : one.map((member, byte) => member | (other[byte] as number));
 }
 
 /** Adds the bytes that `%` followed by this letter matches: a class, its complement, or the character itself. */
@@ -109,6 +140,8 @@ class PatternCompiler {
   private at = 0;
   private readonly text: string;
   private readonly items: Item[] = [];
+  /** For each capture so far, whether it is closed. */
+  private readonly closed: boolean[] = [];
 
   constructor(text: string) {
     const nul = text.indexOf('\0');
@@ -119,45 +152,11 @@ class PatternCompiler {
     const anchored = anchors && this.text.startsWith('^');
     if (anchored) this.at = 1;
     while (this.step());
-    for (let i = 0; i < this.items.length; i++) this.markFinal(i);
-    const start = this.items[this.behindOpenings(0)];
-    const fixed =
-      start !== undefined && (start.repeat === Repeat.once || start.repeat === Repeat.plus);
-    const byte = fixed && start.kind === Kind.byte ? start.a : -1;
-    const set = fixed && start.kind === Kind.single ? start.set : null;
-    return { anchored, items: this.items, first: set, firstByte: byte };
-  }
-
-  /** The index of the first item from `i` on that does not open a capture. At most 16 such items are skipped. */
-  private behindOpenings(i: number): number {
-    const most = i + 16;
-    let kind = this.items[i]?.kind;
-    while (i < most && (kind === Kind.openCapture || kind === Kind.openPosition)) {
-      kind = this.items[++i]?.kind;
-    }
-    return i;
-  }
-
-  /** Sets `final` of a greedy item. */
-  private markFinal(i: number): void {
     const { items } = this;
-    const repeated = items[i];
-    if (repeated === undefined || repeated.kind > Kind.byte) return;
-    if (repeated.repeat !== Repeat.star && repeated.repeat !== Repeat.plus) return;
-    let at = i + 1;
-    for (let kind = items[at]?.kind; kind !== undefined; kind = items[++at]?.kind) {
-      const isCapture = kind >= Kind.openCapture && kind <= Kind.closeCapture;
-      if (!isCapture) break;
-    }
-    const next = items[at];
-    if (next === undefined) return;
-    if (next.kind === Kind.end || next.kind === Kind.endOfText) repeated.final = true;
-    else if (
-      next.kind <= Kind.byte &&
-      (next.repeat === Repeat.once || next.repeat === Repeat.plus)
-    ) {
-      repeated.final = !haveCommon(repeated, next);
-    }
+    const first = this.text.length > LONG_PATTERN ? ANY_BYTE : lookAhead(items);
+    const start = items.find((each) => !isCapture(each)) as Item;
+    const firstByte = isRequired(start) ? start.a : -1;
+    return { anchored, items, captures: this.closed.length, first, firstByte };
   }
 
   private malformed(error: string): boolean {
@@ -167,7 +166,7 @@ class PatternCompiler {
 
   /** Compiles the next item. @returns False after the last one. */
   private step(): boolean {
-    const { text, items } = this;
+    const { text, items, closed } = this;
     if (this.at >= text.length) {
       items.push(item(Kind.end));
       return false;
@@ -175,12 +174,17 @@ class PatternCompiler {
     const character = text.charAt(this.at);
     if (character === '(') {
       const isPosition = text.charAt(this.at + 1) === ')';
-      items.push(item(isPosition ? Kind.openPosition : Kind.openCapture));
+      if (closed.length === MAX_CAPTURES) return this.malformed('too many captures');
+      items.push(item(isPosition ? Kind.openPosition : Kind.openCapture, { a: closed.length }));
+      closed.push(isPosition);
       this.at += isPosition ? 2 : 1;
       return true;
     }
     if (character === ')') {
-      items.push(item(Kind.closeCapture));
+      const a = closed.lastIndexOf(false);
+      if (a < 0) return this.malformed('invalid pattern capture');
+      closed[a] = true;
+      items.push(item(Kind.closeCapture, { a }));
       this.at++;
       return true;
     }
@@ -212,7 +216,9 @@ class PatternCompiler {
       return true;
     }
     if (isDigit(text.charCodeAt(this.at + 1))) {
-      items.push(item(Kind.backReference, { a: text.charCodeAt(this.at + 1) - 0x31 }));
+      const a = text.charCodeAt(this.at + 1) - 0x31;
+      if (this.closed[a] !== true) return this.malformed('invalid capture index');
+      items.push(item(Kind.backReference, { a }));
       this.at += 2;
       return true;
     }
@@ -237,14 +243,14 @@ class PatternCompiler {
       set = this.set();
       if (set === null) return this.malformed("malformed pattern (missing ']')");
     } else {
-      if (code === 0x2e) set = new Uint8Array(256).fill(1);
+      if (code === 0x2e) set = ANY_BYTE;
       this.at++;
     }
     const sign = text.charAt(this.at);
     const repeat = sign === '' ? -1 : '?*+-'.indexOf(sign);
     if (repeat >= 0) this.at++;
-    const fields = { repeat: repeat + 1, a: byte };
-    items.push(set === null ? item(Kind.byte, fields) : item(Kind.single, { ...fields, set }));
+    const fields = set === null ? { set: SETS_OF_BYTES[byte] as ByteSet, a: byte } : { set };
+    items.push(item(Kind.single, { ...fields, repeat: repeat + 1 }));
     return true;
   }
 
@@ -285,8 +291,6 @@ function setEnd(text: string, at: number): number {
 
 /** Maximum number of cached patterns. */
 const KEPT = 256;
-/** Length of the longest cached pattern, in bytes. */
-const LONG_PATTERN = 1000;
 
 /** Cache of compiled patterns by their text, since most patterns in scripts are constants. */
 export class PatternCache {

@@ -12,14 +12,16 @@ import { PatternCache } from './pattern.js';
 import { Outcome, PatternError, PatternMatcher } from './pattern-matcher.js';
 import { substitution } from './substitute.js';
 
-/** Matches texts with characters that are special in patterns. */
-const SPECIAL = /^[^\0]*?[$^*+?.([%-]/;
+/** 1 for the bytes that are special in patterns. */
+const SPECIAL = new Uint8Array(256);
+for (const sign of '$^*+?.([%-') SPECIAL[sign.charCodeAt(0)] = 1;
 
-/** Pushes all captures of a match; the whole match when the pattern has none. Returns their number. */
-function pushCaptures(thread: Thread, matcher: PatternMatcher): number {
-  const count = Math.max(matcher.level, 1);
-  for (let i = 0; i < count; i++) thread.push(matcher.capture(i));
-  return count;
+/** Whether a pattern has a special byte before any NUL. */
+function isSpecial(pattern: string): boolean {
+  for (let at = 0; at < pattern.length && pattern.charCodeAt(at) !== 0; at++) {
+    if (SPECIAL[pattern.charCodeAt(at)] === 1) return true;
+  }
+  return false;
 }
 
 /** The start position in the third argument of `find` and `match`, counted from 0. */
@@ -45,10 +47,18 @@ function search(thread: Thread, matcher: PatternMatcher, answer: Answer): number
   }
 }
 
+const answerCaptures: Answer = (thread, matcher) => matcher.pushCaptures(thread);
+
+const answerAndMoveOn: Answer = (thread, matcher) => {
+  const count = matcher.pushCaptures(thread);
+  matcher.moveOn();
+  return count;
+};
+
 const answerPlace: Answer = (thread, matcher) => {
   thread.push(matcher.start + 1);
   thread.push(matcher.end);
-  return 2 + (matcher.level > 0 ? pushCaptures(thread, matcher) : 0);
+  return 2 + (matcher.pattern.captures > 0 ? matcher.pushCaptures(thread) : 0);
 };
 
 function findPlainly(thread: Thread, text: string, wanted: string, start: number): number {
@@ -73,7 +83,7 @@ export function patternFunctions(): Record<'find' | 'match' | 'gmatch' | 'gsub',
     const text = checkString(thread, 1);
     const wanted = checkString(thread, 2);
     const start = startAt(thread, text.length);
-    if (isTrueArgument(thread, 4) || !SPECIAL.test(wanted)) {
+    if (isTrueArgument(thread, 4) || !isSpecial(wanted)) {
       return findPlainly(thread, text, wanted, start);
     }
     shared.reset(text, patterns.get(wanted, true), start);
@@ -83,7 +93,7 @@ export function patternFunctions(): Record<'find' | 'match' | 'gmatch' | 'gsub',
     const text = checkString(thread, 1);
     const pattern = patterns.get(checkString(thread, 2), true);
     shared.reset(text, pattern, startAt(thread, text.length));
-    return search(thread, shared, pushCaptures);
+    return search(thread, shared, answerCaptures);
   };
   const gmatch: NativeBody = (thread) => {
     const text = checkString(thread, 1);
@@ -97,13 +107,8 @@ export function patternFunctions(): Record<'find' | 'match' | 'gmatch' | 'gsub',
 
 /** Makes the iterator that `gmatch` returns, which finds the next match at each call. */
 function eachMatch(matcher: PatternMatcher): NativeBody {
-  const answer: Answer = (thread) => {
-    const count = pushCaptures(thread, matcher);
-    matcher.start = matcher.end > matcher.start ? matcher.end : matcher.end + 1;
-    return count;
-  };
   return (thread) => {
     if (matcher.start > matcher.text.length) return thread.answer(undefined);
-    return search(thread, matcher, answer);
+    return search(thread, matcher, answerAndMoveOn);
   };
 }

@@ -11,7 +11,7 @@ import {
   optionalInteger,
   register,
 } from '../../auxiliary/arguments.js';
-import { replaceEach } from '../../auxiliary/text-builder.js';
+import { replaceEach, TextBuilder } from '../../auxiliary/text-builder.js';
 import type { Machine } from '../../machine/machine.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
@@ -58,8 +58,10 @@ const lower: NativeBody = (thread) =>
   thread.answer(mapLetters(wholeString(thread), /[A-Z]+/g, (text) => text.toLowerCase()));
 
 const reverse: NativeBody = (thread) => {
-  const text = wholeString(thread);
-  return thread.answer(Buffer.from(text, 'latin1').reverse().toString('latin1'));
+  const text = checkString(thread, 1);
+  const out = new TextBuilder(thread.machine);
+  for (let at = text.length - 1; at >= 0; at--) out.byte(text.charCodeAt(at));
+  return thread.answer(out.end());
 };
 
 const rep: NativeBody = (thread) => {

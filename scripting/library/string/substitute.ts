@@ -1,13 +1,14 @@
 /** `string.gsub`. It pauses in slow matches: see search.ts. */
 
 import { argumentError, checkString, fail, optionalInt } from '../../auxiliary/arguments.js';
+import { callBack } from '../../auxiliary/callbacks.js';
 import { TextBuilder } from '../../auxiliary/text-builder.js';
 import { operandError, typeName } from '../../machine/describe.js';
 import { failure } from '../../machine/error.js';
 import { formatNumber } from '../../machine/numbers.js';
 import { findMetamethod } from '../../machine/operators.js';
 import { Table } from '../../machine/table.js';
-import type { Thread } from '../../machine/thread.js';
+import { PENDING, type Thread } from '../../machine/thread.js';
 import {
   Closure,
   isTrue,
@@ -18,6 +19,7 @@ import {
 import type { PatternCache } from './pattern.js';
 import { Outcome, PatternError, PatternMatcher } from './pattern-matcher.js';
 
+const PERCENT = 0x25;
 /** Longest chain of `__index`. */
 const MAX_CHAIN = 100;
 
@@ -25,18 +27,14 @@ const MAX_CHAIN = 100;
 class Substitution {
   private readonly matcher: PatternMatcher;
   private readonly replacement: LuaValue;
-  /** The replacement, if it is a string without `%`. */
-  private readonly constant: string | null;
   private readonly most: number;
   private readonly out: TextBuilder;
-  /** Offset up to which the text is copied or replaced; -1 when there can be no further match. */
+  /** Offset up to which the text is copied or replaced. */
   private done = 0;
   private count = 0;
   private readonly goOn: NativeBody = (thread) => this.run(thread);
-  private readonly takeResult: NativeBody = (thread) => {
-    const value = thread.result(0);
-    thread.top = thread.frame.callee;
-    this.add(thread, value);
+  private readonly goOnWithResult: NativeBody = (thread) => {
+    this.takeResult(thread);
     return this.run(thread);
   };
 
@@ -44,51 +42,47 @@ class Substitution {
     this.out = new TextBuilder(thread.machine);
     this.matcher = matcher;
     this.replacement = replacement;
-    this.most = most;
-    const plain = typeof replacement === 'string' && !replacement.includes('%');
-    this.constant = plain ? replacement : null;
+    this.most = matcher.pattern.anchored ? Math.min(most, 1) : most;
   }
 
-  /** Replaces matches until the end, or until a function must be called. */
+  /** Replaces matches until the end, or until it has to wait for a function or pause. */
   run(thread: Thread): number {
-    const { matcher, constant } = this;
+    const { matcher, out } = this;
+    const { text } = matcher;
     try {
-      while (this.count < this.most && this.done >= 0) {
+      while (this.count < this.most && matcher.start <= text.length) {
         const outcome = matcher.search(thread.machine);
-        if (outcome === Outcome.unfinished) return thread.pauseThen(this.goOn);
         if (outcome === Outcome.none) break;
+        if (outcome === Outcome.unfinished) {
+          out.flush();
+          return thread.pauseThen(this.goOn);
+        }
         this.count++;
-        this.out.add(matcher.text.slice(this.done, matcher.start));
-        if (constant !== null) {
-          this.out.add(constant);
-          this.moveOn();
-        } else if (this.replace(thread))
-          return thread.callThen(thread.frame.callee, 1, this.takeResult);
+        out.add(text, this.done, matcher.start);
+        if (!this.replace(thread)) continue;
+        out.flush();
+        if (!callBack(thread, thread.frame.callee, this.goOnWithResult)) return PENDING;
+        this.takeResult(thread);
       }
     } catch (thrown) {
       if (thrown instanceof PatternError) throw fail(thread, thrown.text);
       throw thrown;
     }
-    if (this.done >= 0) this.out.add(matcher.text.slice(this.done));
-    thread.push(this.out.end());
+    if (this.count > 0) out.add(text, this.done);
+    thread.push(this.count > 0 ? out.end() : text);
     thread.push(this.count);
     return 2;
   }
 
-  /** Sets the position after which the next match is searched for. `done` is -1 when there can be none. */
+  private takeResult(thread: Thread): void {
+    const value = thread.result(0);
+    thread.top = thread.frame.callee;
+    this.add(thread, value);
+  }
+
   private moveOn(): void {
-    const { matcher } = this;
-    const { text, start, end } = matcher;
-    this.done = end;
-    if (end === start) {
-      if (start < text.length) this.out.add(text.charAt(start));
-      this.done = start < text.length ? start + 1 : -1;
-    }
-    if (matcher.pattern.anchored && this.done >= 0) {
-      this.out.add(text.slice(this.done));
-      this.done = -1;
-    }
-    matcher.start = this.done;
+    this.done = this.matcher.end;
+    this.matcher.moveOn();
   }
 
   /** Replaces the current match. @returns Whether a function was pushed, which must be called first. */
@@ -102,8 +96,7 @@ class Substitution {
     thread.frame.callee = thread.top;
     if (replacement instanceof Table) return this.lookUp(thread, replacement);
     thread.push(replacement);
-    const count = Math.max(matcher.level, 1);
-    for (let i = 0; i < count; i++) thread.push(matcher.capture(i));
+    matcher.pushCaptures(thread);
     return true;
   }
 
@@ -137,10 +130,10 @@ class Substitution {
   private add(thread: Thread, value: LuaValue): void {
     const { text, start, end } = this.matcher;
     if (typeof value === 'string') this.out.add(value);
-    else if (typeof value === 'number') this.out.add(formatNumber(value));
+    else if (typeof value === 'number') this.out.number(value);
     else if (isTrue(value)) {
       throw fail(thread, `invalid replacement value (a ${typeName(value)})`);
-    } else this.out.add(text.slice(start, end));
+    } else this.out.add(text, start, end);
     this.moveOn();
   }
 
@@ -148,17 +141,19 @@ class Substitution {
   private expand(replacement: string): void {
     const { matcher, out } = this;
     let from = 0;
-    for (let at = replacement.indexOf('%'); at >= 0; at = replacement.indexOf('%', from)) {
-      out.add(replacement.slice(from, at));
-      const letter = replacement.charCodeAt(at + 1);
-      if (letter === 0x30) out.add(matcher.text.slice(matcher.start, matcher.end));
+    for (let at = 0; at < replacement.length; at++) {
+      if (replacement.charCodeAt(at) !== PERCENT) continue;
+      out.add(replacement, from, at++);
+      const letter = at < replacement.length ? replacement.charCodeAt(at) : 0;
+      if (letter === 0x30) out.add(matcher.text, matcher.start, matcher.end);
       else if (letter >= 0x31 && letter <= 0x39) {
         const capture = matcher.capture(letter - 0x31);
-        out.add(typeof capture === 'number' ? formatNumber(capture) : capture);
-      } else out.add(at + 1 < replacement.length ? replacement.charAt(at + 1) : '\0');
-      from = at + 2;
+        if (typeof capture === 'number') out.number(capture);
+        else out.add(capture);
+      } else out.byte(letter);
+      from = at + 1;
     }
-    out.add(replacement.slice(from));
+    out.add(replacement, from);
   }
 }
 
