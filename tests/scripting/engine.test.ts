@@ -8,6 +8,8 @@ import { LuaError } from '../../scripting/engine.js';
 import { protectGlobals } from '../../scripting/library/globals.js';
 import { LuaEngine, listOf } from '../../scripting/lua-engine.js';
 import { type Code, Op } from '../../scripting/machine/code.js';
+import { instructionsOf } from '../../scripting/machine/decode.js';
+import { lineAt } from '../../scripting/machine/lines.js';
 import { LineStepper, localsOf } from '../../scripting/machine/stepper.js';
 import { Table } from '../../scripting/machine/table.js';
 import { protectedEngine } from '../helpers/lua-engine.js';
@@ -232,6 +234,27 @@ function resultOf(engine: LuaEngine, source: string): unknown {
   return engine.result;
 }
 
+t.test('only the instructions that a script reaches are decoded', async (t) => {
+  const engine = protectedEngine();
+  const source = `local function unused() return 1 end if ... then ${'unused() '.repeat(50)} end`;
+  resultOf(engine, source);
+  const { code } = engine.compile(source, 'user_script');
+  const decoded = ({ instructions }: Code) => instructions.filter(({ op }) => op !== Op.undecoded);
+  t.strictSame(
+    [code, ...code.children].map((each) => decoded(each).length),
+    [4, 0],
+  );
+});
+
+slowTest(
+  'a function may have more constants and items than an instruction can count',
+  async (t) => {
+    const items = Array.from({ length: 2 ** 18 + 9 }, (_, i) => i + 1);
+    const source = `local t = {${items}} for i = 1, #t do assert(t[i] == i) end return #t`;
+    t.equal(resultOf(protectedEngine(), source), items.length);
+  },
+);
+
 t.test('a function that occurs in several chunks is compiled once', async (t) => {
   const engine = protectedEngine();
   const scale =
@@ -253,7 +276,12 @@ t.test('a function that occurs in several chunks is compiled once', async (t) =>
 
 /** Code without irrelevant differences, such as the order of constants. */
 const runnable = (code: Code): string =>
-  JSON.stringify(code, (key, value) => (key === 'raw' || key === 'constants' ? null : value));
+  JSON.stringify(code, (key, value) => {
+    if (['raw', 'constants', 'lineShift'].includes(key)) return null;
+    if (value?.raw === undefined) return value;
+    const lines = value.raw.map((_: number, pc: number) => lineAt(value, pc));
+    return { ...value, instructions: instructionsOf(value), lines };
+  });
 
 slowTest(
   'a chunk gives the same code when it is compiled quickly and token by token',

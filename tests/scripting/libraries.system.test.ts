@@ -80,6 +80,35 @@ t.test('A script that was paused within a library function returns the same resu
   t.end();
 });
 
+t.test('A paused library function keeps its output while another engine runs', async (t) => {
+  const scripts = [
+    "local t = {} for i = 1, 99 do t[i] = {i, 'text'} end return cjson.encode(t)",
+    "return (string.gsub(string.rep('abc', 99), 'b', '-'))",
+  ];
+  for (const script of scripts) {
+    const [engine, other] = [protectedEngine({ leaveEvery: 7 }), protectedEngine()];
+    let done = engine.start(engine.compile(script, 'user_script'), []);
+    for (; !done; done = engine.resume()) evaluate(other, 'return cjson.encode({0, 0, 0})');
+    other.start(other.compile(script, 'user_script'), []);
+    t.equal(engine.result, other.result, script);
+  }
+});
+
+t.test('Nested comparators have the depth of Lua, not that of JavaScript', async (t) => {
+  const locals = Array.from({ length: 150 }, (_, i) => `v${i}`).join(', ');
+  const script = `local depth, less = 0
+    local function dig(n)
+      local ${locals}
+      if n > 0 then dig(n - 1) else table.sort({1, 2}, less) end
+    end
+    function less() depth = depth + 1 dig(depth % 2 * 90) end
+    local _, problem = pcall(less)
+    return depth .. ' ' .. problem`;
+  const reply = evaluate(protectedEngine({ hotEntries: 0 }), script);
+  t.equal(reply, evaluate(protectedEngine({ hotEntries: Infinity }), script));
+  t.match(reply, 'C stack overflow');
+});
+
 t.test('Strings that are too long give an error', async (t) => {
   const scripts = [
     'return string.rep("x", 2^31 - 1)',

@@ -2,8 +2,14 @@
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { longRunSize } from '../helpers/long-run.js';
-import { protectedEngine } from '../helpers/lua-engine.js';
+import { type EngineWishes, protectedEngine } from '../helpers/lua-engine.js';
 import { flowProgram } from '../helpers/lua-flow-programs.js';
+import {
+  numberProgram,
+  patternProgram,
+  recordProgram,
+  sortProgram,
+} from '../helpers/lua-library-programs.js';
 import { brokenProgram, randomProgram, tableProgram } from '../helpers/lua-programs.js';
 import { evaluate } from '../helpers/lua-replies.js';
 import { readCorpus } from '../helpers/record-corpus.js';
@@ -20,12 +26,17 @@ const comparable = (reply: string): string =>
   reply.replace(/\$\d+\r\n/g, '$\r\n').replaceAll('-nan', 'nan');
 
 /** Runs scripts on both servers, up to the first difference. */
-async function compare(t: Test, count: number, next: (random: () => number) => string) {
+async function compare(
+  t: Test,
+  count: number,
+  next: (random: () => number) => string,
+  wishes: EngineWishes = {},
+) {
   const real = await needReference(t);
   if (real === null) return;
   const seed = seeded(t);
   const random = () => seed.int(2 ** 30) / 2 ** 30;
-  const engine = protectedEngine({ ticks: Number.POSITIVE_INFINITY });
+  const engine = protectedEngine({ ticks: Number.POSITIVE_INFINITY, ...wishes });
   for (let i = 0; i < count; i++) {
     const program = next(random);
     const reply = await real.wire.send(['EVAL', Buffer.from(program, 'latin1'), '0']);
@@ -49,6 +60,13 @@ t.test('Random loops and calls do the same as on Valkey', async (t) => {
 t.test('Tables have the same layout as on Valkey, whatever was set and removed', async (t) => {
   await compare(t, PROGRAMS, (random) => tableProgram(random));
 });
+
+for (const next of [patternProgram, numberProgram, recordProgram, sortProgram]) {
+  t.test(`Libraries return the same as on Valkey, also with pauses: ${next.name}`, async (t) => {
+    await compare(t, PROGRAMS, next);
+    await compare(t, PROGRAMS / 4, next, { hotEntries: 2, leaveEvery: 23 });
+  });
+}
 
 t.test('Invalid scripts get the same error messages as on Valkey', async (t) => {
   const programs = readCorpus(LEXER).map(({ script }) => script);
