@@ -2,8 +2,8 @@
  * Builds strings from many pieces.
  *
  * V8 joins strings only when necessary. Until then each piece needs more memory than its characters, and a script
- * could fill the memory with a string that is not even long. So short pieces are collected as bytes, the others are
- * joined from time to time, and their memory is accounted for.
+ * could fill the memory with a string that is not even long. So the pieces are joined from time to time, and their
+ * memory is accounted for. Pieces of a few bytes can be collected in a buffer instead.
  */
 import { withView } from '../../protocol/bytes/byte-views.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
@@ -17,7 +17,10 @@ const LONG = 64 * 1024 * 1024;
 /** Longer pieces are not copied to `OUTPUT`. */
 const MAX_COPIED = 24;
 
-/** The last bytes of the string. All builders share it, so each must `flush` before it pauses or calls Lua. */
+/**
+ * The last bytes of the string. All builders share it: unless it has only used `add`, each must `flush` before it
+ * pauses or calls Lua.
+ */
 export const OUTPUT = withView(Buffer.alloc(CHUNK));
 
 export class TextBuilder {
@@ -52,11 +55,16 @@ export class TextBuilder {
     this.used = writeNumber(value, OUTPUT, this.reserve(MAX_NUMBER_BYTES));
   }
 
-  /** Appends `text[from, to)`. @throws {LuaError} When the string gets too long, or memory is short. */
-  add(text: string, from = 0, to = text.length): void {
+  /** Appends text. @throws {LuaError} When the string gets too long, or memory is short. */
+  add(text: string): void {
+    this.flush();
+    this.append(text);
+  }
+
+  /** As `add`, for `text[from, to)`. It is faster if most pieces have only a few bytes. */
+  copy(text: string, from = 0, to = text.length): void {
     if (to - from > MAX_COPIED) {
-      this.flush();
-      this.append(text.slice(from, to));
+      this.add(text.slice(from, to));
       return;
     }
     let used = this.reserve(to - from);

@@ -40,7 +40,7 @@ class Packer {
   add(value: LuaValue, depth: number): void {
     if (typeof value === 'string') {
       this.header(0xa0, 32, TEXT, value.length);
-      this.out.add(value);
+      this.out.copy(value);
     } else if (typeof value === 'number') this.number(value);
     else if (typeof value === 'boolean') this.out.byte(value ? 0xc3 : 0xc2);
     else if (value instanceof Table && depth < MAX_DEPTH) this.table(value, depth + 1);
@@ -68,8 +68,8 @@ class Packer {
 
   private number(value: number): void {
     if (Number.isInteger(value) && value >= -TWO_63 && value < TWO_63) this.integer(value);
-    else if (Math.fround(value) === value) this.out.add(`\xca${floatBytes(value, false)}`);
-    else this.out.add(`\xcb${doubleBytes(value, false)}`);
+    else if (Math.fround(value) === value) this.out.copy(`\xca${floatBytes(value, false)}`);
+    else this.out.copy(`\xcb${doubleBytes(value, false)}`);
   }
 
   private integer(value: number): void {

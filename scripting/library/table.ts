@@ -27,13 +27,13 @@ const concat: NativeBody = (thread) => {
   const out = new TextBuilder(thread.machine);
   for (let i = from; i <= to; i++) {
     const value = table.get(i);
-    if (typeof value === 'string') out.add(value);
+    if (typeof value === 'string') out.copy(value);
     else if (typeof value === 'number') out.number(value);
     else {
       const problem = `invalid value (${typeName(value)}) at index ${i} in table for 'concat'`;
       throw fail(thread, problem);
     }
-    if (i < to) out.add(separator);
+    if (i < to) out.copy(separator);
   }
   return thread.answer(out.end());
 };

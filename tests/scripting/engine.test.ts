@@ -357,6 +357,20 @@ t.test('a script that was deep does not leave its stack behind', async (t) => {
   t.strictSame([engine.result, frames.length <= 256, stack.length < 10_000], [10_000, true, true]);
 });
 
+t.test('decoded records share their keys, until one of them gets another', async (t) => {
+  const script = `local record = {}
+    for i = 1, 20 do record['old' .. i] = i end
+    local list = cjson.decode(cjson.encode({record, record, record}))
+    for n = 1, 20 do
+      local changed = cjson.decode(cjson.encode(record))
+      for i = 1, 5 do changed[n .. ':' .. i] = i end
+      for key, value in pairs(record) do assert(list[3][key] == value and changed[key] == value) end
+    end
+    return cjson.decode(cjson.encode({record, record}))`;
+  const list = resultOf(protectedEngine(), script) as Table;
+  t.equal((list.get(1) as Table).keys, (list.get(2) as Table).keys);
+});
+
 t.test('a table finds the keys that a Map finds, at every size and age', async (t) => {
   const random = seeded(t);
   for (const range of [8, 9, 12, 16, 17, 24, 40]) {

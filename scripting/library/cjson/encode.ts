@@ -65,9 +65,9 @@ export class JsonEncoder {
     if (typeof value === 'string') addQuoted(this.out, value);
     else if (typeof value === 'number') this.number(value);
     else if (value instanceof Table) this.open(value);
-    else if (typeof value === 'boolean') this.out.add(value ? 'true' : 'false');
+    else if (typeof value === 'boolean') this.out.copy(value ? 'true' : 'false');
     else if (value === undefined || (value instanceof Userdata && isNull(value))) {
-      this.out.add('null');
+      this.out.copy('null');
     } else throw this.refusal(value, 'type not supported');
   }
 
@@ -78,8 +78,8 @@ export class JsonEncoder {
   private number(value: number): void {
     const { out } = this;
     const { numberPrecision } = this.settings;
-    if (!Number.isFinite(value)) out.add(this.invalidNumber(value));
-    else if (numberPrecision !== USUAL_PRECISION) out.add(formatGeneral(value, numberPrecision));
+    if (!Number.isFinite(value)) out.copy(this.invalidNumber(value));
+    else if (numberPrecision !== USUAL_PRECISION) out.copy(formatGeneral(value, numberPrecision));
     else out.number(value);
   }
 

@@ -41,7 +41,7 @@ export function addQuoted(out: TextBuilder, text: string): void {
   } else if (SPECIAL.test(text)) {
     for (let at = 0; at < length; at += PIECE_BYTES)
       addPiece(out, text.slice(at, at + PIECE_BYTES));
-  } else out.add(text);
+  } else out.copy(text);
   out.byte(QUOTE);
 }
 

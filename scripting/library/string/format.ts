@@ -134,7 +134,7 @@ function convert(thread: Thread, i: number, conversion: Conversion): string {
 /** Appends the most common conversions, without flags, for the most common types. Returns false for all others. */
 function addPlainly(out: TextBuilder, value: LuaValue, letter: number): boolean {
   if (letter === 0x73 && typeof value === 'string') {
-    out.add(value.length >= LONG_TEXT ? value : beforeNul(value));
+    out.copy(value.length >= LONG_TEXT ? value : beforeNul(value));
   } else if (letter === 0x64 && Number.isSafeInteger(value)) {
     out.used = writeInteger(value as number, OUTPUT, out.reserve(MAX_NUMBER_BYTES));
   } else if (letter === 0x73 && typeof value === 'number') out.number(value);
@@ -150,17 +150,17 @@ export const format: NativeBody = (thread) => {
   let from = 0;
   for (let at = 0; at < text.length; at++) {
     if (text.charCodeAt(at) !== PERCENT) continue;
-    out.add(text, from, at++);
+    out.copy(text, from, at++);
     const letter = text.charCodeAt(at);
     if (letter === PERCENT) out.byte(PERCENT);
     else if (++argument > argc) throw argumentError(thread, argument, 'no value');
     else if (!addPlainly(out, thread.arg(argument), letter)) {
       const conversion = new Conversion();
       at = readConversion(thread, text, at, conversion);
-      out.add(convert(thread, argument, conversion));
+      out.copy(convert(thread, argument, conversion));
     }
     from = at + 1;
   }
-  out.add(text, from);
+  out.copy(text, from);
   return thread.answer(out.end());
 };

@@ -53,14 +53,10 @@ class Substitution {
       while (this.count < this.most && matcher.start <= text.length) {
         const outcome = matcher.search(thread.machine);
         if (outcome === Outcome.none) break;
-        if (outcome === Outcome.unfinished) {
-          out.flush();
-          return thread.pauseThen(this.goOn);
-        }
+        if (outcome === Outcome.unfinished) return thread.pauseThen(this.goOn);
         this.count++;
-        out.add(text, this.done, matcher.start);
+        out.add(text.slice(this.done, matcher.start));
         if (!this.replace(thread)) continue;
-        out.flush();
         if (!callBack(thread, thread.frame.callee, this.goOnWithResult)) return PENDING;
         this.takeResult(thread);
       }
@@ -68,7 +64,7 @@ class Substitution {
       if (thrown instanceof PatternError) throw fail(thread, thrown.text);
       throw thrown;
     }
-    if (this.count > 0) out.add(text, this.done);
+    if (this.count > 0) out.add(text.slice(this.done));
     thread.push(this.count > 0 ? out.end() : text);
     thread.push(this.count);
     return 2;
@@ -130,10 +126,10 @@ class Substitution {
   private add(thread: Thread, value: LuaValue): void {
     const { text, start, end } = this.matcher;
     if (typeof value === 'string') this.out.add(value);
-    else if (typeof value === 'number') this.out.number(value);
+    else if (typeof value === 'number') this.out.add(formatNumber(value));
     else if (isTrue(value)) {
       throw fail(thread, `invalid replacement value (a ${typeName(value)})`);
-    } else this.out.add(text, start, end);
+    } else this.out.add(text.slice(start, end));
     this.moveOn();
   }
 
@@ -143,17 +139,17 @@ class Substitution {
     let from = 0;
     for (let at = 0; at < replacement.length; at++) {
       if (replacement.charCodeAt(at) !== PERCENT) continue;
-      out.add(replacement, from, at++);
+      if (from < at) out.add(replacement.slice(from, at));
+      at++;
       const letter = at < replacement.length ? replacement.charCodeAt(at) : 0;
-      if (letter === 0x30) out.add(matcher.text, matcher.start, matcher.end);
+      if (letter === 0x30) out.add(matcher.text.slice(matcher.start, matcher.end));
       else if (letter >= 0x31 && letter <= 0x39) {
         const capture = matcher.capture(letter - 0x31);
-        if (typeof capture === 'number') out.number(capture);
-        else out.add(capture);
-      } else out.byte(letter);
+        out.add(typeof capture === 'number' ? formatNumber(capture) : capture);
+      } else out.add(String.fromCharCode(letter));
       from = at + 1;
     }
-    out.add(replacement, from);
+    out.add(from === 0 ? replacement : replacement.slice(from));
   }
 }
 
