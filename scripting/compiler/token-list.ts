@@ -97,7 +97,7 @@ export class TokenList {
     }
   }
 
-  /** Frees the tokens, which would otherwise add a third to the heap that decoding needs. */
+  /** Frees the tokens, which would otherwise add a third to the heap that converting the parser's result needs. */
   clear(): void {
     this.tokens.length = this.lines.length = 0;
   }

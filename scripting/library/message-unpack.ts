@@ -16,7 +16,6 @@ import { readDoubleAt, readFloatAt, readLongAt, readSmallAt } from '../auxiliary
 import { TableMaker } from '../auxiliary/table-maker.js';
 import type { LuaError } from '../machine/error.js';
 import { checkKey } from '../machine/operators.js';
-import { Bytes } from '../machine/sizes.js';
 import type { Thread } from '../machine/thread.js';
 import type { LuaValue, NativeBody } from '../machine/values.js';
 
@@ -50,7 +49,7 @@ class Unpacker {
     this.text = text;
     this.at = at;
     this.used = used;
-    this.tables = new TableMaker(thread.machine.layouts);
+    this.tables = new TableMaker(thread.machine);
   }
 
   /** Returns the next value. @throws {LuaError} */
@@ -71,7 +70,6 @@ class Unpacker {
   }
 
   private put(top: Filling, item: LuaValue): void {
-    this.thread.machine.allocate(top.isList ? Bytes.slot : Bytes.key);
     this.tables.add(item);
     top.left--;
     if (top.isList) return;
@@ -116,7 +114,6 @@ class Unpacker {
 
   /** Begins a table, whose contents are read next. */
   private open(count: number, isList: boolean): undefined {
-    this.thread.machine.allocate(Bytes.table);
     if (this.used + 2 > MAX_STACK) {
       throw fail(this.thread, isList ? TOO_DEEP : TOO_MANY);
     }

@@ -12,7 +12,6 @@ import { fail, MAX_STACK } from '../../auxiliary/arguments.js';
 import { TableMaker } from '../../auxiliary/table-maker.js';
 import type { LuaError } from '../../machine/error.js';
 import { readDouble } from '../../machine/numbers.js';
-import { Bytes } from '../../machine/sizes.js';
 import type { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
 import type { LuaValue } from '../../machine/values.js';
@@ -77,7 +76,7 @@ export class JsonDecoder {
     this.text = text;
     this.settings = settings;
     this.null = nothing;
-    this.tables = new TableMaker(thread.machine.layouts);
+    this.tables = new TableMaker(thread.machine);
   }
 
   /** @throws {LuaError} */
@@ -109,7 +108,6 @@ export class JsonDecoder {
   /** Adds a value to the innermost table. @returns The table if it has ended; nil if another value follows. */
   private add(filling: Filling, value: LuaValue): LuaValue {
     const { isList } = filling;
-    this.thread.machine.allocate(isList ? Bytes.slot : Bytes.key);
     this.tables.add(value);
     const code = this.skipSpace();
     if (code === (isList ? CLOSE_ARRAY : CLOSE_OBJECT)) return this.close(filling);
@@ -137,7 +135,6 @@ export class JsonDecoder {
       throw fail(this.thread, `Found too many nested data structures ${where}`);
     }
     this.used += slots - 1;
-    this.thread.machine.allocate(Bytes.table);
     this.filling = { isList, from: this.tables.count, outer: this.filling };
     this.at++;
     if (this.skipSpace() === (isList ? CLOSE_ARRAY : CLOSE_OBJECT)) return this.close(this.filling);

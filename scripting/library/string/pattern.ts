@@ -39,9 +39,9 @@ export interface Item {
   /** The closing byte of `%b`. */
   readonly b: number;
   readonly error: string;
-  /** The bytes before which the rest of the pattern may match. It may also at the end. */
+  /** The bytes before which the rest of the pattern may match. It may also match at the end of the text. */
   next: ByteSet;
-  /** For a greedy item: whether it never has to give back a byte, since the rest always matches, or never before one of its bytes. */
+  /** For a greedy item: whether giving back a byte never helps the rest to match. */
   final: boolean;
 }
 
@@ -51,7 +51,7 @@ export interface Pattern {
   /** The items. The last one is `end`, `endOfText` or `malformed`. */
   readonly items: readonly Item[];
   readonly captures: number;
-  /** The bytes before which the pattern may match. It may also at the end. */
+  /** The bytes before which the pattern may match. It may also match at the end of the text. */
   readonly first: ByteSet;
   /** The byte with which every match begins; -1 when there is none. */
   readonly firstByte: number;
