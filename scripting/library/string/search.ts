@@ -102,7 +102,7 @@ export function patternFunctions(): Record<'find' | 'match' | 'gmatch' | 'gsub',
       new NativeFunction('gmatch', eachMatch(new PatternMatcher(text, pattern))),
     );
   };
-  return { find, match, gmatch, gsub: substitution(patterns) };
+  return { find, match, gmatch, gsub: substitution(patterns, shared) };
 }
 
 /** Makes the iterator that `gmatch` returns, which finds the next match at each call. */

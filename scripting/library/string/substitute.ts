@@ -32,11 +32,7 @@ class Substitution {
   /** Offset up to which the text is copied or replaced. */
   private done = 0;
   private count = 0;
-  private readonly goOn: NativeBody = (thread) => this.run(thread);
-  private readonly goOnWithResult: NativeBody = (thread) => {
-    this.takeResult(thread);
-    return this.run(thread);
-  };
+  private afterCall: NativeBody | null = null;
 
   constructor(thread: Thread, matcher: PatternMatcher, replacement: LuaValue, most: number) {
     this.out = new TextBuilder(thread.machine);
@@ -53,11 +49,11 @@ class Substitution {
       while (this.count < this.most && matcher.start <= text.length) {
         const outcome = matcher.search(thread.machine);
         if (outcome === Outcome.none) break;
-        if (outcome === Outcome.unfinished) return thread.pauseThen(this.goOn);
+        if (outcome === Outcome.unfinished) return this.pause(thread);
         this.count++;
         out.add(text.slice(this.done, matcher.start));
         if (!this.replace(thread)) continue;
-        if (!callBack(thread, thread.frame.callee, this.goOnWithResult)) return PENDING;
+        if (!callBack(thread, thread.frame.callee, this.continuation())) return PENDING;
         this.takeResult(thread);
       }
     } catch (thrown) {
@@ -68,6 +64,19 @@ class Substitution {
     thread.push(this.count > 0 ? out.end() : text);
     thread.push(this.count);
     return 2;
+  }
+
+  private pause(thread: Thread): number {
+    return thread.pauseThen((later) => this.run(later));
+  }
+
+  /** What runs after a function has returned. Most substitutions call none. */
+  private continuation(): NativeBody {
+    this.afterCall ??= (thread) => {
+      this.takeResult(thread);
+      return this.run(thread);
+    };
+    return this.afterCall;
   }
 
   private takeResult(thread: Thread): void {
@@ -153,8 +162,8 @@ class Substitution {
   }
 }
 
-/** Makes the native function `gsub`. */
-export function substitution(patterns: PatternCache): NativeBody {
+/** Makes the native function `gsub`. @param shared - The matcher for searches during which no Lua runs. */
+export function substitution(patterns: PatternCache, shared: PatternMatcher): NativeBody {
   return (thread) => {
     const text = checkString(thread, 1);
     const pattern = patterns.get(checkString(thread, 2), true);
@@ -167,8 +176,8 @@ export function substitution(patterns: PatternCache): NativeBody {
       replacement instanceof NativeFunction;
     if (!fits) throw argumentError(thread, 3, 'string/function/table expected');
     const most = optionalInt(thread, 4, text.length + 1);
-    return new Substitution(thread, new PatternMatcher(text, pattern), replacement, most).run(
-      thread,
-    );
+    const matcher = typeof replacement === 'string' ? shared : new PatternMatcher(text, pattern);
+    matcher.reset(text, pattern, 0);
+    return new Substitution(thread, matcher, replacement, most).run(thread);
   };
 }
