@@ -6,7 +6,7 @@
  * memory is accounted for. Pieces of a few bytes can be collected in a buffer instead.
  */
 import { withView } from '../../protocol/bytes/byte-views.js';
-import { toLatin1 } from '../../protocol/bytes/bytes.js';
+import { toLatin1, writeLatin1 } from '../../protocol/bytes/bytes.js';
 import type { Machine } from '../machine/machine.js';
 import { MAX_NUMBER_BYTES, writeNumber } from '../machine/numbers.js';
 
@@ -61,15 +61,14 @@ export class TextBuilder {
     this.append(text);
   }
 
-  /** As `add`, for `text[from, to)`. It is faster if most pieces have only a few bytes. */
-  copy(text: string, from = 0, to = text.length): void {
-    if (to - from > MAX_COPIED) {
-      this.add(text.slice(from, to));
+  /** As `add`, for texts between single bytes. */
+  copy(text: string): void {
+    if (text.length > MAX_COPIED) {
+      this.add(text);
       return;
     }
-    let used = this.reserve(to - from);
-    for (let at = from; at < to; at++) OUTPUT[used++] = text.charCodeAt(at);
-    this.used = used;
+    writeLatin1(text, OUTPUT, this.reserve(text.length));
+    this.used += text.length;
   }
 
   /** Frees `OUTPUT` for other builders. */

@@ -14,6 +14,7 @@ import {
 import { TextBuilder } from '../auxiliary/text-builder.js';
 import { typeName } from '../machine/describe.js';
 import type { Machine } from '../machine/machine.js';
+import { formatNumber } from '../machine/numbers.js';
 import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
 import type { LuaValue, NativeBody } from '../machine/values.js';
@@ -27,13 +28,13 @@ const concat: NativeBody = (thread) => {
   const out = new TextBuilder(thread.machine);
   for (let i = from; i <= to; i++) {
     const value = table.get(i);
-    if (typeof value === 'string') out.copy(value);
-    else if (typeof value === 'number') out.number(value);
+    if (typeof value === 'string') out.add(value);
+    else if (typeof value === 'number') out.add(formatNumber(value));
     else {
       const problem = `invalid value (${typeName(value)}) at index ${i} in table for 'concat'`;
       throw fail(thread, problem);
     }
-    if (i < to) out.copy(separator);
+    if (i < to) out.add(separator);
   }
   return thread.answer(out.end());
 };

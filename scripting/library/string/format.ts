@@ -1,6 +1,5 @@
 /** `string.format`. */
 
-import { writeInteger } from '../../../protocol/bytes/numbers.js';
 import { argumentError, checkNumber, checkString, fail } from '../../auxiliary/arguments.js';
 import {
   Conversion,
@@ -9,11 +8,11 @@ import {
   formatUnsigned,
   padText,
 } from '../../auxiliary/number-format.js';
-import { OUTPUT, replaceEach, TextBuilder } from '../../auxiliary/text-builder.js';
+import { replaceEach, TextBuilder } from '../../auxiliary/text-builder.js';
 import type { LuaError } from '../../machine/error.js';
-import { MAX_NUMBER_BYTES } from '../../machine/numbers.js';
+import { formatNumber } from '../../machine/numbers.js';
 import type { Thread } from '../../machine/thread.js';
-import type { LuaValue, NativeBody } from '../../machine/values.js';
+import type { NativeBody } from '../../machine/values.js';
 
 const PERCENT = 0x25;
 /** Number of flags in a row that is an error: there are only five different flags. */
@@ -131,15 +130,17 @@ function convert(thread: Thread, i: number, conversion: Conversion): string {
   }
 }
 
-/** Appends the most common conversions, without flags, for the most common types. Returns false for all others. */
-function addPlainly(out: TextBuilder, value: LuaValue, letter: number): boolean {
-  if (letter === 0x73 && typeof value === 'string') {
-    out.copy(value.length >= LONG_TEXT ? value : beforeNul(value));
-  } else if (letter === 0x64 && Number.isSafeInteger(value)) {
-    out.used = writeInteger(value as number, OUTPUT, out.reserve(MAX_NUMBER_BYTES));
-  } else if (letter === 0x73 && typeof value === 'number') out.number(value);
-  else return false;
-  return true;
+/** Formats the most common conversions, without flags, for the most common types. Null for all others. */
+function convertPlainly(thread: Thread, i: number, letter: number): string | null {
+  const value = thread.arg(i);
+  if (letter === 0x73) {
+    if (typeof value === 'string') {
+      return value.length >= LONG_TEXT ? value : beforeNul(value);
+    }
+    return typeof value === 'number' ? formatNumber(value) : null;
+  }
+  if (letter === 0x64 && Number.isSafeInteger(value)) return `${value}`;
+  return null;
 }
 
 export const format: NativeBody = (thread) => {
@@ -148,19 +149,28 @@ export const format: NativeBody = (thread) => {
   const out = new TextBuilder(thread.machine);
   let argument = 1;
   let from = 0;
-  for (let at = 0; at < text.length; at++) {
-    if (text.charCodeAt(at) !== PERCENT) continue;
-    out.copy(text, from, at++);
+  for (;;) {
+    const percent = text.indexOf('%', from);
+    if (percent < 0) break;
+    if (percent > from) out.add(text.slice(from, percent));
+    let at = percent + 1;
     const letter = text.charCodeAt(at);
-    if (letter === PERCENT) out.byte(PERCENT);
-    else if (++argument > argc) throw argumentError(thread, argument, 'no value');
-    else if (!addPlainly(out, thread.arg(argument), letter)) {
+    if (letter === PERCENT) {
+      out.add('%');
+      from = at + 1;
+      continue;
+    }
+    if (++argument > argc) throw argumentError(thread, argument, 'no value');
+    let piece = convertPlainly(thread, argument, letter);
+    if (piece === null) {
       const conversion = new Conversion();
       at = readConversion(thread, text, at, conversion);
-      out.copy(convert(thread, argument, conversion));
+      piece = convert(thread, argument, conversion);
     }
+    out.add(piece);
     from = at + 1;
   }
-  out.copy(text, from);
+  if (from === 0) return thread.answer(text);
+  out.add(text.slice(from));
   return thread.answer(out.end());
 };
