@@ -81,6 +81,7 @@ export class TokenList {
     const outline = new Outline();
     const found: TopFunction[] = [];
     for (;;) {
+      input.readPlain(tokens, lines);
       const token = input.next();
       tokens.push(token);
       lines.push(input.line);
@@ -96,7 +97,7 @@ export class TokenList {
     }
   }
 
-  /** Frees the tokens, which would otherwise add a third to the heap that decoding needs. */
+  /** Frees the tokens, which would otherwise add a third to the heap that converting the parser's result needs. */
   clear(): void {
     this.tokens.length = this.lines.length = 0;
   }

@@ -139,7 +139,7 @@ function convertPlainly(thread: Thread, i: number, letter: number): string | nul
     }
     return typeof value === 'number' ? formatNumber(value) : null;
   }
-  if (letter === 0x64 && typeof value === 'number' && (value | 0) === value) return `${value | 0}`;
+  if (letter === 0x64 && Number.isSafeInteger(value)) return `${value}`;
   return null;
 }
 

@@ -1,13 +1,14 @@
 /** `string.gsub`. It pauses in slow matches: see search.ts. */
 
 import { argumentError, checkString, fail, optionalInt } from '../../auxiliary/arguments.js';
+import { callBack } from '../../auxiliary/callbacks.js';
 import { TextBuilder } from '../../auxiliary/text-builder.js';
 import { operandError, typeName } from '../../machine/describe.js';
 import { failure } from '../../machine/error.js';
 import { formatNumber } from '../../machine/numbers.js';
 import { findMetamethod } from '../../machine/operators.js';
 import { Table } from '../../machine/table.js';
-import type { Thread } from '../../machine/thread.js';
+import { PENDING, type Thread } from '../../machine/thread.js';
 import {
   Closure,
   isTrue,
@@ -18,6 +19,7 @@ import {
 import type { PatternCache } from './pattern.js';
 import { Outcome, PatternError, PatternMatcher } from './pattern-matcher.js';
 
+const PERCENT = 0x25;
 /** Longest chain of `__index`. */
 const MAX_CHAIN = 100;
 
@@ -25,70 +27,67 @@ const MAX_CHAIN = 100;
 class Substitution {
   private readonly matcher: PatternMatcher;
   private readonly replacement: LuaValue;
-  /** The replacement, if it is a string without `%`. */
-  private readonly constant: string | null;
   private readonly most: number;
   private readonly out: TextBuilder;
-  /** Offset up to which the text is copied or replaced; -1 when there can be no further match. */
+  /** Offset up to which the text is copied or replaced. */
   private done = 0;
   private count = 0;
-  private readonly goOn: NativeBody = (thread) => this.run(thread);
-  private readonly takeResult: NativeBody = (thread) => {
-    const value = thread.result(0);
-    thread.top = thread.frame.callee;
-    this.add(thread, value);
-    return this.run(thread);
-  };
+  private afterCall: NativeBody | null = null;
 
   constructor(thread: Thread, matcher: PatternMatcher, replacement: LuaValue, most: number) {
     this.out = new TextBuilder(thread.machine);
     this.matcher = matcher;
     this.replacement = replacement;
-    this.most = most;
-    const plain = typeof replacement === 'string' && !replacement.includes('%');
-    this.constant = plain ? replacement : null;
+    this.most = matcher.pattern.anchored ? Math.min(most, 1) : most;
   }
 
-  /** Replaces matches until the end, or until a function must be called. */
+  /** Replaces matches until the end, or until it has to wait for a function or pause. */
   run(thread: Thread): number {
-    const { matcher, constant } = this;
+    const { matcher, out } = this;
+    const { text } = matcher;
     try {
-      while (this.count < this.most && this.done >= 0) {
+      while (this.count < this.most && matcher.start <= text.length) {
         const outcome = matcher.search(thread.machine);
-        if (outcome === Outcome.unfinished) return thread.pauseThen(this.goOn);
         if (outcome === Outcome.none) break;
+        if (outcome === Outcome.unfinished) return this.pause(thread);
         this.count++;
-        this.out.add(matcher.text.slice(this.done, matcher.start));
-        if (constant !== null) {
-          this.out.add(constant);
-          this.moveOn();
-        } else if (this.replace(thread))
-          return thread.callThen(thread.frame.callee, 1, this.takeResult);
+        out.add(text.slice(this.done, matcher.start));
+        if (!this.replace(thread)) continue;
+        if (!callBack(thread, thread.frame.callee, this.continuation())) return PENDING;
+        this.takeResult(thread);
       }
     } catch (thrown) {
       if (thrown instanceof PatternError) throw fail(thread, thrown.text);
       throw thrown;
     }
-    if (this.done >= 0) this.out.add(matcher.text.slice(this.done));
-    thread.push(this.out.end());
+    if (this.count > 0) out.add(text.slice(this.done));
+    thread.push(this.count > 0 ? out.end() : text);
     thread.push(this.count);
     return 2;
   }
 
-  /** Sets the position after which the next match is searched for. `done` is -1 when there can be none. */
+  private pause(thread: Thread): number {
+    return thread.pauseThen((later) => this.run(later));
+  }
+
+  /** What runs after a function has returned. Most substitutions call none. */
+  private continuation(): NativeBody {
+    this.afterCall ??= (thread) => {
+      this.takeResult(thread);
+      return this.run(thread);
+    };
+    return this.afterCall;
+  }
+
+  private takeResult(thread: Thread): void {
+    const value = thread.result(0);
+    thread.top = thread.frame.callee;
+    this.add(thread, value);
+  }
+
   private moveOn(): void {
-    const { matcher } = this;
-    const { text, start, end } = matcher;
-    this.done = end;
-    if (end === start) {
-      if (start < text.length) this.out.add(text.charAt(start));
-      this.done = start < text.length ? start + 1 : -1;
-    }
-    if (matcher.pattern.anchored && this.done >= 0) {
-      this.out.add(text.slice(this.done));
-      this.done = -1;
-    }
-    matcher.start = this.done;
+    this.done = this.matcher.end;
+    this.matcher.moveOn();
   }
 
   /** Replaces the current match. @returns Whether a function was pushed, which must be called first. */
@@ -102,8 +101,7 @@ class Substitution {
     thread.frame.callee = thread.top;
     if (replacement instanceof Table) return this.lookUp(thread, replacement);
     thread.push(replacement);
-    const count = Math.max(matcher.level, 1);
-    for (let i = 0; i < count; i++) thread.push(matcher.capture(i));
+    matcher.pushCaptures(thread);
     return true;
   }
 
@@ -148,22 +146,24 @@ class Substitution {
   private expand(replacement: string): void {
     const { matcher, out } = this;
     let from = 0;
-    for (let at = replacement.indexOf('%'); at >= 0; at = replacement.indexOf('%', from)) {
-      out.add(replacement.slice(from, at));
-      const letter = replacement.charCodeAt(at + 1);
+    for (let at = 0; at < replacement.length; at++) {
+      if (replacement.charCodeAt(at) !== PERCENT) continue;
+      if (from < at) out.add(replacement.slice(from, at));
+      at++;
+      const letter = at < replacement.length ? replacement.charCodeAt(at) : 0;
       if (letter === 0x30) out.add(matcher.text.slice(matcher.start, matcher.end));
       else if (letter >= 0x31 && letter <= 0x39) {
         const capture = matcher.capture(letter - 0x31);
         out.add(typeof capture === 'number' ? formatNumber(capture) : capture);
-      } else out.add(at + 1 < replacement.length ? replacement.charAt(at + 1) : '\0');
-      from = at + 2;
+      } else out.add(String.fromCharCode(letter));
+      from = at + 1;
     }
-    out.add(replacement.slice(from));
+    out.add(from === 0 ? replacement : replacement.slice(from));
   }
 }
 
-/** Makes the native function `gsub`. */
-export function substitution(patterns: PatternCache): NativeBody {
+/** Makes the native function `gsub`. @param shared - The matcher for searches during which no Lua runs. */
+export function substitution(patterns: PatternCache, shared: PatternMatcher): NativeBody {
   return (thread) => {
     const text = checkString(thread, 1);
     const pattern = patterns.get(checkString(thread, 2), true);
@@ -176,8 +176,8 @@ export function substitution(patterns: PatternCache): NativeBody {
       replacement instanceof NativeFunction;
     if (!fits) throw argumentError(thread, 3, 'string/function/table expected');
     const most = optionalInt(thread, 4, text.length + 1);
-    return new Substitution(thread, new PatternMatcher(text, pattern), replacement, most).run(
-      thread,
-    );
+    const matcher = typeof replacement === 'string' ? shared : new PatternMatcher(text, pattern);
+    matcher.reset(text, pattern, 0);
+    return new Substitution(thread, matcher, replacement, most).run(thread);
   };
 }
