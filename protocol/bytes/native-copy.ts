@@ -18,7 +18,8 @@ export const COPIES_SHARED_FAST = HAS_NODE_BUFFER;
 const MIN_FILLED_COPY_BYTES = COPIES_SHARED_FAST ? 256 : 2 ** 53;
 const MIN_FILLED_MOVE_BYTES = COPIES_SHARED_FAST ? 512 : 2 ** 53;
 
-/** Below this length, a loop over words is faster than a native call. */
+/** Below these lengths, a loop over words is faster than a native call. */
+const MIN_ALIGNED_MOVE_BYTES = 64;
 const MIN_NATIVE_MOVE_BYTES = 256;
 
 const fill: (this: Uint8Array, pattern: Uint8Array, start: number, end: number) => void =
@@ -80,14 +81,13 @@ export function zeroBytes(bytes: ViewedBytes, start: number, end: number): void 
 /** Like `bytes.copyWithin(at, start, end)`. Both ranges must be within `bytes`, and may overlap. */
 export function moveBytes(bytes: ViewedBytes, at: number, start: number, end: number): void {
   const { view } = bytes;
-  if (view !== undefined && end - start < MIN_NATIVE_MOVE_BYTES) {
-    moveWords(view, at - start, start, end);
-    return;
-  }
+  const length = end - start;
   const isAligned = ((at - start) & 7) === 0;
-  if (end - start < MIN_FILLED_MOVE_BYTES || isAligned || !isShared(bytes)) {
+  if (view !== undefined && length < (isAligned ? MIN_ALIGNED_MOVE_BYTES : MIN_NATIVE_MOVE_BYTES))
+    moveWords(view, at - start, start, end);
+  else if (length < MIN_FILLED_MOVE_BYTES || isAligned || !isShared(bytes))
     bytes.copyWithin(at, start, end);
-  } else moveInPieces(bytes, at, start, end - start);
+  else moveInPieces(bytes, at, start, length);
 }
 
 /** Begins at the side towards which it moves, so that it overwrites nothing that is still to be moved. */
