@@ -188,6 +188,10 @@ function reportContents(server: Server, adds: boolean): void {
   for (const code of server.scripts.functions.sources) propagate(['FUNCTION', 'LOAD', code]);
   for (const { database, words } of keyspace.singleton(ModuleFormats).auxiliaryRequests())
     propagate(words, database);
+  if (!effects.hasListeners && !effects.propagates && server.blockedClients.keyCount === 0) {
+    effects.dirty += keyspace.size;
+    return;
+  }
   forEachKey(keyspace.databases, (database, ref) => {
     if (!adds) keyspace.observer.created(database, ref);
     reportRestored(server, database, ref, Destination.replicas);
