@@ -169,7 +169,8 @@ t.test('Authentication requires the password once requirepass is set', async (t)
   const clients = makeClients(context);
   const acl = new Acl(context, new CommandTable(COMMANDS));
   const denials = new Denials(context, clients, acl.log);
-  const authentication = new Authentication(config, { acl, clients, denials });
+  const accounts = { closeWithdrawn() {} };
+  const authentication = new Authentication(config, { accounts, acl, clients, denials });
   const before = connectClient(clients).client;
   config.set([['requirepass', 'secret']]);
   const after = connectClient(clients).client;
