@@ -12,6 +12,7 @@ export const isFullRunOnly = among([
   'console/firefox',
   'console/looks',
   'package/exec-tools',
+  'package/global-setup',
   'package/next',
   'package/oldest-runners',
   'package/wine',

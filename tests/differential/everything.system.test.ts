@@ -18,7 +18,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { IS_SEARCH, LONG_RUN_ONLY, longRunSize, runSize } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, IS_SEARCH, longRunSize, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -583,7 +583,7 @@ const REGRESSIONS = [
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)
-  t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed, LARGE_COUNT));
+  t.test(`a seed that ${what}`, FULL_RUN_ONLY, (t) => compare(t, peer, seed, LARGE_COUNT));
 
 let selfTests = 0;
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import t from 'tap';
 import { startDecoy } from '../helpers/decoy.js';
-import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack } from '../helpers/packed.js';
 import { project } from '../helpers/project.js';
 
@@ -36,9 +36,9 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
   }
   const { run, write } = project(t, files, lockedProject(t, 'runners', pack(t)));
   const commands = [
-    ...(IS_FULL_RUN ? ['npx jest --runInBand --testTimeout=120000'] : []),
+    'npx jest --runInBand --testTimeout=120000',
     'npx jest --maxWorkers=2 --testTimeout=120000',
-    ...(IS_FULL_RUN ? ['forks', 'threads', 'vmForks'] : ['forks']).map(
+    ...['forks', 'threads', 'vmForks'].map(
       (pool) => `npx vitest run --maxWorkers=2 --testTimeout=120000 --pool=${pool}`,
     ),
     'npx mocha --timeout 120000 --require valkey-ts/register --require ./hooks.mjs a.jest.cjs',
@@ -61,7 +61,7 @@ t.test('a global setup reaches no real server', { skip }, async (t) => {
   }
   t.strictSame([named.connections(), fixed.bytes()], [0, 0]);
 
-  await t.test('the workers reach the container of a global setup', FULL_RUN_ONLY, async (t) => {
+  await t.test('the workers reach the container of a global setup', async (t) => {
     const body = `it('reaches it', async () => {
       const { hostname: host, port } = new URL(process.env.REDIS_URL);
       if ((await ask({ host, port }, 'GET', 'owner')) !== 'container') throw new Error('another server');

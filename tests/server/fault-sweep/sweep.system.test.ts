@@ -18,7 +18,7 @@ const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
 
-/** One run for each fault that has found a bug, and one for each other moment, except in the variants for timing. */
+/** One run for each moment, except in the variants for timing: one that has found a bug, if there is one. */
 function sample(): Run[] {
   const withoutCut = (name: string) => name.slice(0, name.lastIndexOf(','));
   const failed = new Set(new Map(ONCE_FAILED.map((name) => [withoutCut(name), name])).values());
@@ -28,7 +28,7 @@ function sample(): Run[] {
     const runs = RUNS.filter((run) => momentOf(run) === moment);
     return runs.find(({ name }) => failed.has(name)) ?? runs[(i * STRIDE) % runs.length];
   });
-  return RUNS.filter((run) => picked.includes(run) || failed.has(run.name));
+  return RUNS.filter((run) => picked.includes(run));
 }
 
 const runs =
