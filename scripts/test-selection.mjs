@@ -11,8 +11,11 @@ const among = (names) => (file) =>
 export const isFullRunOnly = among([
   'console/firefox',
   'console/looks',
+  'differential/versions',
   'package/exec-tools',
+  'package/executable',
   'package/global-setup',
+  'package/install',
   'package/next',
   'package/oldest-runners',
   'package/wine',
