@@ -88,11 +88,15 @@ export function writeClient(
 
 type Field = (client: Client, usage: ClientUsage, redacted: boolean) => string | number;
 
-const FIELDS: Readonly<Record<string, Field>> = {
+const CONNECTION_FIELDS: Readonly<Record<string, (client: Client) => string | number>> = {
   id: ({ id }) => id,
   addr: ({ transport }) => transport?.remoteAddress ?? '',
   laddr: ({ transport }) => transport?.localAddress ?? '',
   fd: ({ transport }) => transport?.fileDescriptor ?? -1,
+};
+
+const FIELDS: Readonly<Record<string, Field>> = {
+  ...CONNECTION_FIELDS,
   name: ({ identity }, _, redacted) => (redacted ? REDACTED : untilZero(identity.name)),
   age: ({ stats }, { nowMs }) => secondsBetween(stats.connectedAtMs, nowMs),
   idle: ({ stats }, { nowMs }) => secondsBetween(stats.lastInteractionAtMs, nowMs),
@@ -133,10 +137,10 @@ const LABELED_FIELDS = Object.entries(FIELDS).map(([name, read], i) => ({
   read,
 }));
 
-function connectionPart({ id, transport }: Client): string {
-  const remote = transport?.remoteAddress ?? '';
-  const local = transport?.localAddress ?? '';
-  return `id=${id} addr=${remote} laddr=${local} fd=${transport?.fileDescriptor ?? -1}`;
+function connectionPart(client: Client): string {
+  return Object.entries(CONNECTION_FIELDS)
+    .map(([name, read]) => `${name}=${read(client)}`)
+    .join(' ');
 }
 
 /** The part of a client's line that says who it is. `redacted` as in `describeClient`. */
