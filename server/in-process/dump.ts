@@ -10,7 +10,13 @@ import { openSortedSet } from '../../datatypes/sorted-set/value.js';
 import type { Ref } from '../../datatypes/store/arena.js';
 import { NEVER, ValueView } from '../../datatypes/store/entry.js';
 import { dumpValue } from '../../persistence/dump-commands.js';
-import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import {
+  bufferOver,
+  latin1,
+  SHORT_TEXT_BYTES,
+  shortText,
+  toLatin1,
+} from '../../protocol/bytes/bytes.js';
 import { globMatch } from '../../protocol/bytes/glob.js';
 import type { ReplyValue } from '../../protocol/reply-decoder.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
@@ -236,10 +242,12 @@ function recordOf(reply: ReplyValue): Record<string, ReplyValue> {
 
 /** Decodes bytes that are valid UTF-8, and copies others. */
 function textIn({ bytes, end, start }: Pick<ValueView, 'bytes' | 'end' | 'start'>): DumpedText {
-  const text = toLatin1(bytes, start, end);
-  if (!NOT_ASCII.test(text)) return text;
+  if (end - start <= SHORT_TEXT_BYTES) {
+    const text = shortText(bytes, start, end);
+    if (!NOT_ASCII.test(text)) return text;
+  }
   const own = bytes.subarray(start, end);
-  return isUtf8(own) ? Buffer.from(own).toString() : new Uint8Array(own);
+  return isUtf8(own) ? bufferOver(own).toString() : new Uint8Array(own);
 }
 
 function textOf(value: ReplyValue | undefined): DumpedText {
