@@ -134,7 +134,8 @@ function inject(node, folder, output) {
     readFileSync(main, 'utf8').replace(/^#!.*\n'use strict';/, `'use strict'; ${AS_IN_A_FOLDER}`),
   );
   const settings = join(folder, 'sea.json');
-  const config = { main, assets, disableExperimentalSEAWarning: true, output };
+  const execArgv = ['--disable-sigusr1'];
+  const config = { main, assets, execArgv, disableExperimentalSEAWarning: true, output };
   writeFileSync(settings, JSON.stringify(config));
   run(node, '--build-sea', settings);
   if (process.platform === 'darwin') run('codesign', '--force', '--sign', '-', output);

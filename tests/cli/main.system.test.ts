@@ -170,12 +170,14 @@ t.test('SIGHUP and SIGUSR2 do nothing', async (t) => {
   t.equal(program.process.signalCode, null);
 });
 
-t.test('SIGUSR1 ends the program, and does not open the debugger of Node', async (t) => {
-  const { program } = await started(t);
-  program.process.kill('SIGUSR1');
-  const { signal, stderr } = await program.ended();
-  t.equal(signal, 'SIGUSR1');
-  t.equal(stderr, '');
+t.test('SIGUSR1 neither ends the program nor opens the debugger of Node', async (t) => {
+  const { program, port } = await started(t);
+  for (let i = 0; i < 3; i++) {
+    program.process.kill('SIGUSR1');
+    t.equal(`${await closing(t, await connect(port)).send(['PING'])}`, '+PONG\r\n');
+  }
+  program.process.kill('SIGTERM');
+  t.matchStrict(await program.ended(), { code: 0, stderr: /^$/ });
 });
 
 t.test('SHUTDOWN ends the program, and logs the client', async (t) => {

@@ -69,6 +69,13 @@ t.test('It names the Node inside, and prints all licenses', { skip }, async (t) 
   }
 });
 
+t.test('It starts Node without a debugger for SIGUSR1', { skip }, async (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'own.mjs'), 'console.log(process.execArgv); process.exit();');
+  const args = ['--port', `${await freePort()}`, '--loadmodule', './own.mjs'];
+  t.match(`${execFileSync(executable, args, { cwd: folder, env: BARE })}`, /--disable-sigusr1/);
+});
+
 t.test('A Node that cannot be used is refused with the reason', async (t) => {
   const output = join(temporaryFolder(t), 'none');
   const refusalOf = (...args: string[]) => make(...args, '--output', output).stderr;
