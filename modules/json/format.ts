@@ -7,7 +7,7 @@ import type { Blocks } from './tree/blocks.js';
 import { Children } from './tree/children.js';
 import { JsonDocument } from './tree/document.js';
 import { isContainer, isObject, kindOf, type Node } from './tree/nodes.js';
-import { integerOf, numberOf } from './tree/numbers.js';
+import { numberOf } from './tree/numbers.js';
 import { TreeTransaction } from './tree/packer.js';
 import { isTrue } from './tree/scalars.js';
 import { JsonStreamReader } from './tree/stream-reader.js';
@@ -92,7 +92,7 @@ function* textParts(
   document: JsonDocument,
   use: (part: Uint8Array) => void,
 ): Generator<void, void> {
-  const writer = new JsonWriter(document.blocks);
+  const writer = new JsonWriter(document.blocks, true);
   for (const parts = writer.parts(document.root); !parts.next().done; yield) {
     use(writer.written);
     writer.empty();
@@ -109,7 +109,7 @@ function* textLength(document: JsonDocument): Generator<void, number> {
   return length;
 }
 
-/** The same as valkey-json's, but that a double with the text of an integer counts as what it is after loading. */
+/** The same as valkey-json's. */
 function digest(blocks: Blocks, node: Node, into: ModuleDigest): void {
   into.add(isContainer(node) ? blocks.countOf(node) : digestPart(node));
   into.endSequence();
@@ -125,7 +125,6 @@ function digestPart(scalar: Node): Uint8Array | number | bigint {
   if (kind === 'string') return contentsOf(scalar);
   if (kind === 'null') return -1;
   if (kind === 'boolean') return isTrue(scalar) ? 1 : 0;
-  const bits = () =>
-    new BigInt64Array(Float64Array.of(Number(numberOf(scalar))).buffer)[0] as bigint;
-  return integerOf(scalar) ?? bits();
+  if (kind === 'integer') return numberOf(scalar);
+  return new BigInt64Array(Float64Array.of(Number(numberOf(scalar))).buffer)[0] as bigint;
 }

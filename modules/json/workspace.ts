@@ -24,7 +24,7 @@ export class Workspace {
     this.reader = new JsonReader(this.transaction);
     this.editor = new Editor(this.transaction);
     this.writer = new JsonWriter(this.blocks);
-    this.savingWriter = new JsonWriter(this.blocks);
+    this.savingWriter = new JsonWriter(this.blocks, true);
     this.paths = new PathCache(keyspace.heap, (text) =>
       parsePath(text, (literal) => this.reader.read(literal, 0, literal.length, 0)),
     );

@@ -139,17 +139,42 @@ slowTest('a large object that one command searches often gives the same answers'
   t.ok((await call('JSON.GET', 'k', '[0]')) === JSON.stringify(Object.fromEntries(expected)));
 });
 
-t.test(
-  'a sum that depends on a whole number being a double is propagated as its result',
-  async (t) => {
-    const { call, server } = await startWithModules(t);
-    await call('JSON.SET', 'n', '$', '[1.5]');
-    await call('JSON.NUMINCRBY', 'n', '$[0]', '1.5');
-    const propagated = propagatedBy(server);
-    t.equal(await call('JSON.NUMINCRBY', 'n', '$[0]', '9007199254740992'), '[9007199254740996]');
-    t.strictSame(propagated(), ['JSON.SET n $[0] 9007199254740996']);
-  },
-);
+for (const padding of [0, 20_000]) {
+  t.test(`a whole double stays a double beside ${padding} other elements`, async (t) => {
+    const { call } = await startWithModules(t, { config: { 'enable-debug-command': 'yes' } });
+    const padded = `{"n":[1.5,-1.5,3,123456789012345678901],"rest":[${Array(padding).fill(0.5)}]}`;
+    await call('JSON.SET', 'k', '$', padded);
+    await call('JSON.NUMINCRBY', 'k', '$.n[0:2]', '0.5');
+    await call('JSON.NUMINCRBY', 'k', '$.rest[*]', '0.5');
+    t.equal(await call('JSON.GET', 'k', '.n'), '[2,-1,3,123456789012345678901]');
+    const digest = await call('DEBUG', 'DIGEST-VALUE', 'k');
+    await call('COPY', 'k', 'copy');
+    await call('EVAL', "redis.call('RESTORE', 'restored', 0, redis.call('DUMP', 'k'))", 0);
+    const check = async (key: string) => {
+      const types = ['number', 'number', 'integer', 'number'];
+      t.strictSame(await call('JSON.TYPE', key, '$.n[*]'), types, key);
+      t.strictSame(await call('DEBUG', 'DIGEST-VALUE', key), digest, key);
+    };
+    for (const key of ['copy', 'restored']) await check(key);
+    await call('DEBUG', 'RELOAD');
+    await check('k');
+    t.equal(await call('JSON.GET', 'k', '.n'), '[2.0,-1.0,3,123456789012345678901]');
+  });
+}
+
+t.test('a whole double stays a double for replicas and the AOF', async (t) => {
+  const { call, server } = await startWithModules(t);
+  await call('JSON.SET', 'n', '$', '{"a":1.5}');
+  await call('JSON.NUMINCRBY', 'n', '$.a', '1.5');
+  const propagated = propagatedBy(server);
+  await call('JSON.SET', 'n', '$["b/c"]', '1');
+  t.strictSame(propagated(), ['JSON.SET n  {"a":3.0,"b/c":1}']);
+  // The replay at the end of the test compares the types.
+  await call('JSON.SET', 'm', '$', '[0.5,0.5]');
+  for (const step of ['0.5', '1']) await call('JSON.NUMINCRBY', 'm', '$[*]', step);
+  t.equal(await call('JSON.NUMINCRBY', 'm', '$[0]', '9007199254740993'), '[9007199254740994]');
+  t.strictSame(await call('JSON.TYPE', 'm', '$[*]'), ['number', 'number']);
+});
 
 const MIXED = '[{"a":1},{"a":"x"},{"a":null},{"a":[]},{}]';
 

@@ -15,14 +15,7 @@ import {
   scalarNode,
   textOf,
 } from '../tree/nodes.js';
-import {
-  doubleNode,
-  integerNode,
-  integerOf,
-  isWholeDouble,
-  numberOf,
-  shortened,
-} from '../tree/numbers.js';
+import { doubleNode, integerNode, integerOf, numberOf, shortened } from '../tree/numbers.js';
 import {
   ADDITION_OVERFLOW,
   COMMAND_SYNTAX,
@@ -62,27 +55,10 @@ const DOUBLE_ZERO = scalarNode(latin1('0.0'));
 const TEXT_BYTES = 64;
 const TWO_63 = 2 ** 63;
 
-/**
- * The new value of a number, which depends on whether that is an integer. A replica that has loaded a whole double (see
- * `isWholeDouble`) cannot know that it is none. So a command that is obeyed takes every such number for an integer,
- * and where that gives another result, the effects are propagated.
- */
-function resultFor(
-  call: Call,
-  session: JsonSession,
-  number: Node,
-  compute: (isInteger: boolean) => Node,
-) {
-  if (!isWholeDouble(number)) return compute(kindOf(number) === 'integer');
-  const result = compute(call.mustObey);
-  if (Buffer.compare(textOf(result), textOf(compute(true))) !== 0) session.propagateEffects();
-  return result;
-}
+type Operation = (number: Node, operand: Node) => Node;
 
-type Operation = (number: Node, isInteger: boolean, operand: Node) => Node;
-
-function add(number: Node, isInteger: boolean, operand: Node): Node {
-  if (isInteger && kindOf(operand) === 'integer') {
+function add(number: Node, operand: Node): Node {
+  if (kindOf(number) === 'integer' && kindOf(operand) === 'integer') {
     const sum = integerSum(integerOf(number) as Count, integerOf(operand) as Count);
     if (sum !== null) return integerNode(sum);
   }
@@ -100,7 +76,7 @@ function integerSum(one: Count, other: Count): Count | null {
 }
 
 /** In doubles, also for integers. A whole product is an integer. */
-function multiply(number: Node, _isInteger: boolean, operand: Node): Node {
+function multiply(number: Node, operand: Node): Node {
   const product = productOf(number, operand);
   if (!Number.isFinite(product)) throw MULTIPLICATION_OVERFLOW;
   const isWhole = Number.isInteger(product) && product >= -TWO_63 && product < TWO_63;
@@ -135,9 +111,7 @@ function arithmeticCommand(
       const texts = resultsOf(places, NUMBERS, (place) => {
         const exact =
           operation === multiply && !call.mustObey ? largeProduct(place, operand) : null;
-        const result =
-          exact ??
-          resultFor(call, session, place, (isInteger) => operation(place, isInteger, operand));
+        const result = exact ?? operation(place, operand);
         const value = numberOf(result);
         // valkey-json rounds a large product, and stores -0 as an integer.
         if (exact !== null || Object.is(value, -0)) session.propagateEffects();
@@ -245,7 +219,7 @@ const clear = jsonCommand(
     );
     for (const place of cleared) {
       if (isContainer(place)) session.editor.splice(place, 0, session.blocks.countOf(place));
-      else session.editor.replace(place, emptyScalar(call, session, place));
+      else session.editor.replace(place, emptyScalar(session, place));
     }
     session.commit(call, 'json.clear');
     call.reply.integer(cleared.length);
@@ -259,10 +233,9 @@ function isEmpty({ blocks }: JsonSession, node: Node): boolean {
   return isString(node) ? textOf(node).length === 2 : !isTrue(node);
 }
 
-function emptyScalar(call: Call, session: JsonSession, place: Place): Node {
+function emptyScalar(session: JsonSession, place: Place): Node {
   if (!isNumber(place)) return isString(place) ? EMPTY_STRING : FALSE;
-  if (!session.dialect.isValkey) return INTEGER_ZERO;
-  return resultFor(call, session, place, (isInteger) => (isInteger ? INTEGER_ZERO : DOUBLE_ZERO));
+  return session.dialect.isValkey && kindOf(place) === 'number' ? DOUBLE_ZERO : INTEGER_ZERO;
 }
 
 export const SCALAR_COMMANDS = [

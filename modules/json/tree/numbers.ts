@@ -24,10 +24,7 @@ export function numberOf(node: Node): number | bigint {
   return integerOf(node) ?? Number(toLatin1(bytes, textStart(bytes, at), nodeEnd(bytes, at)));
 }
 
-/**
- * Whether a number is a double that is printed as an integer, such as the sum of 1.5 and 1.5. As in valkey-json, it
- * becomes an integer when the document is saved and loaded.
- */
+/** Whether a scalar is a double that is printed as an integer, such as the sum of 1.5 and 1.5. */
 export function isWholeDouble(node: Node): boolean {
   return kindOf(node) === 'number' && integerOf(node) !== null;
 }

@@ -7,6 +7,7 @@ import {
   ARRAY,
   CONTAINER_HEADER,
   directoryOf,
+  INTEGER,
   isContainer,
   isLarge,
   isObject,
@@ -15,8 +16,10 @@ import {
   type Node,
   nodeEnd,
   OBJECT,
+  QUOTE,
   WIDE_HEADER,
 } from './nodes.js';
+import { isWholeDouble } from './numbers.js';
 import { REPLY_TOO_LARGE } from './refusals.js';
 
 /** The options of JSON.GET, with one character per byte. */
@@ -29,7 +32,7 @@ export interface Layout {
   space: string;
 }
 
-const [OPEN_ARRAY, OPEN_OBJECT, COMMA, COLON] = [0x5b, 0x7b, 0x2c, 0x3a];
+const [OPEN_ARRAY, OPEN_OBJECT, COMMA, COLON, POINT, ZERO] = [0x5b, 0x7b, 0x2c, 0x3a, 0x2e, 0x30];
 /** From an opening bracket to its closing one. */
 const TO_CLOSER = 2;
 const FIRST_BYTES = 4096;
@@ -46,9 +49,12 @@ export class JsonWriter extends GrowingBytes {
   /** Null for compact text. */
   layout: Layout | null = null;
   private readonly blocks: Blocks;
+  private readonly keepsTypes: boolean;
 
-  constructor(blocks: Blocks) {
+  /** @param keepsTypes - For text that will be loaded: a whole double is written as `1.0`. */
+  constructor(blocks: Blocks, keepsTypes = false) {
     super(FIRST_BYTES);
+    this.keepsTypes = keepsTypes;
     this.blocks = blocks;
   }
 
@@ -139,19 +145,27 @@ export class JsonWriter extends GrowingBytes {
 
   private inline(bytes: Uint8Array, at: number): void {
     const end = nodeEnd(bytes, at);
-    // Compact text is never longer than its node.
-    this.reserve(end - at);
-    this.used = writeCompact(bytes, at, end, this.bytes, this.used);
+    const marks = this.keepsTypes && bytes[at] !== LONG_SCALAR;
+    // Compact text is never longer than its node, and a mark is not longer than the node of its double.
+    this.reserve((marks ? 2 : 1) * (end - at));
+    this.used = writeCompact(bytes, at, end, this.bytes, this.used, marks);
   }
 }
 
 /** Writes the text of the node `from[at, end)`, which is not large, to `to[start]`. Returns the offset behind it. */
-function writeCompact(from: Uint8Array, at: number, end: number, to: Uint8Array, start: number) {
+function writeCompact(
+  from: Uint8Array,
+  at: number,
+  end: number,
+  to: Uint8Array,
+  start: number,
+  marks: boolean,
+): number {
   const tag = from[at] as number;
   let next = start;
   if (tag < LONG_SCALAR) {
     for (let i = at + 1; i < end; i++) to[next++] = from[i] as number;
-    return next;
+    return marks ? markDouble(from, at, to, next) : next;
   }
   if (tag < ARRAY) {
     copyLong(from, at + WIDE_HEADER, end, to, next);
@@ -165,10 +179,20 @@ function writeCompact(from: Uint8Array, at: number, end: number, to: Uint8Array,
     const childEnd = nodeEnd(from, child);
     if ((from[child] as number) < LONG_SCALAR) {
       for (let i = child + 1; i < childEnd; i++) to[next++] = from[i] as number;
-    } else next = writeCompact(from, child, childEnd, to, next);
+      if (marks) next = markDouble(from, child, to, next);
+    } else next = writeCompact(from, child, childEnd, to, next, marks);
     child = childEnd;
   }
   if (next === start) to[next++] = opener;
   to[next++] = opener + TO_CLOSER;
   return next;
+}
+
+/** Writes `.0` to `to[next]` if the short scalar at `bytes[at]` is a whole double. Returns the offset behind it. */
+function markDouble(bytes: Uint8Array, at: number, to: Uint8Array, next: number): number {
+  if ((bytes[at] as number) >= INTEGER || bytes[at + 1] === QUOTE) return next;
+  if (!isWholeDouble({ bytes, at })) return next;
+  to[next] = POINT;
+  to[next + 1] = ZERO;
+  return next + 2;
 }

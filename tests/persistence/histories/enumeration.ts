@@ -87,7 +87,9 @@ export function replyText(reply: unknown): string {
 function readAll(server: Server, { reads = [] }: Domain): string[] {
   return reads.map((line) => {
     try {
-      return `${line}: ${replyText(peek(server, 0, ...wordsOf(line)))}`;
+      const reply = replyText(peek(server, 0, ...wordsOf(line)));
+      // A whole double gains `.0` when it is saved. JSON.TYPE tells it from an integer.
+      return `${line}: ${line.startsWith('JSON.GET') ? reply.replace(/\.0(?![\deE])/g, '') : reply}`;
     } catch (error) {
       if (error.name !== 'Refusal') throw error;
       return `${line}: ${error.message}`;

@@ -84,7 +84,7 @@ const jsonNumbers = inBothModes(
     modules: ['json'],
     starts: expand(`JSON.SET k $ [${NUMBERS}]`, 'JSON.SET k $ -0.0; JSON.NUMINCRBY k $ -0.0'),
     writes: expand(`{JSON.NUMINCRBY,JSON.NUMMULTBY} k $[0] ${NUMBERS}`, 'JSON.CLEAR k $[0]'),
-    reads: JSON_READS,
+    reads: [...JSON_READS, 'JSON.TYPE k $[0]'],
     depths: [1, 3],
   },
   { writes: expand('JSON.NUMPOWBY k $[0] {-1,0.5,63}') },
