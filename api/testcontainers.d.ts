@@ -40,7 +40,7 @@ declare class ContainerBuilder {
   withPassword(password: string): this;
   /** Keeps the data in this directory, with an AOF and snapshots. */
   withPersistence(directory: string): this;
-  /** Runs the commands in this file after startup, one on each line. */
+  /** Runs the commands in this file after startup, one on each line. If one fails, `start` rejects. */
   withInitialData(file: string): this;
   /** The server and its arguments, or only the arguments. */
   withCommand(command: string[]): this;

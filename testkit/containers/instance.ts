@@ -112,12 +112,11 @@ export class ContainerInstance {
     );
   }
 
-  /** As in a container, a command that fails does not end the import. */
+  /** @throws {Error} When a command fails, also within a transaction. */
   private async importCommands(path: string): Promise<void> {
     const output = await this.runAsOwner(['--no-raw'], readFileSync(path));
-    const [failure] = output.match(/^(\(error\) |Invalid argument|Error: ).*/m) ?? [];
-    if (failure !== undefined)
-      process.emitWarning(`A command in ${path} has failed: ${failure}`, 'ValkeyWarning');
+    const [, failure] = output.match(/^(?: *\d+\) )*((\(error\) |Invalid |Error: ).*)/m) ?? [];
+    if (failure !== undefined) throw new Error(`A command in ${path} has failed: ${failure}`);
   }
 
   /** Runs the client with the container's password. @throws {Error} When it exits with an error. */

@@ -1,5 +1,4 @@
 /** `valkey-ts/testcontainers`, in the process that starts the containers. */
-import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -260,14 +259,24 @@ t.test('a directory keeps the data for the next container, unless it is read-onl
   t.ok(last.server.isDown, 'it stops although it cannot save');
 });
 
-t.test('initial data is imported once, and a failed command is a warning', async (t) => {
+t.test('initial data is imported once', async (t) => {
   const file = join(temporaryFolder(t), 'data.redis');
-  writeFileSync(file, `SET user '{"name": "Ada"}'\nNOTHING\nINCR imports`);
-  const warned = once(process, 'warning');
+  writeFileSync(file, `SET user '{"name": "Ada"}'\nINCR imports\nECHO "(error) no"`);
   const container = await start(t, valkey().withPassword('secret').withInitialData(file));
   await container.restart();
   t.strictSame(container.server.dump(), { imports: '1', user: '{"name": "Ada"}' });
-  t.match((await warned)[0].message, /data\.redis has failed: .*unknown command 'NOTHING'/);
+});
+
+t.test('a failed command of the initial data rejects `start`', async (t) => {
+  const file = join(temporaryFolder(t), 'data.redis');
+  for (const [commands, reason] of [
+    ['NOTHING\nINCR n', /data\.redis has failed: .*unknown command 'NOTHING'/],
+    ['SET a "b', /data\.redis has failed: Invalid argument/],
+    ['MULTI\nSET a b\nINCR a\nEXEC', /data\.redis has failed: .*not an integer/],
+  ]) {
+    writeFileSync(file, commands);
+    await t.rejects(start(t, valkey().withInitialData(file)), reason);
+  }
 });
 
 t.test("the client of exec reaches only the container's server", async (t) => {
