@@ -58,11 +58,10 @@ async function run(options: CliOptions): Promise<number> {
   if ('--cluster' in flags) return (await import('./create-cluster.js')).createCluster(options);
   const hasMode = ['--pipe', '--rdb', '--scan', '--eval'].some((flag) => flag in flags);
   if (!hasMode && command.length === 0) {
-    await runLines(
+    return runLines(
       session,
       process.stdin.isTTY ? new (await import('./prompt.js')).Prompt(session) : standardInput(),
     );
-    return 0;
   }
   if (!(await session.connect())) return 1;
   if (flags['--rdb'] !== undefined) {

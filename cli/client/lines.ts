@@ -35,11 +35,17 @@ async function* readLines(): AsyncGenerator<string, undefined> {
   yield rest;
 }
 
-/** As in valkey-cli, the next command reconnects after a failure. A script ends only if it follows messages or MONITOR, or a SELECT fails. */
-export async function runLines(session: CliSession, source: LineSource): Promise<void> {
+/**
+ * As in valkey-cli, the next command reconnects after a failure. A script ends only if it follows messages or MONITOR, or a SELECT fails.
+ *
+ * @returns The exit code: 1 if the last attempt to connect has failed, or one for a line of a script.
+ */
+export async function runLines(session: CliSession, source: LineSource): Promise<number> {
+  const isScript = source.aroundMessage === undefined;
+  let hasLostLine = false;
   const report = (error: Error): Promise<unknown> => {
     const endsScript = session.state.isMonitoring || error instanceof WrongDatabase;
-    if (endsScript && source.aroundMessage === undefined) throw error;
+    if (endsScript && isScript) throw error;
     const isLost = session.isConnected && session.connection.failure !== null;
     if (isLost || error.name === 'SyntaxError') session.disconnect();
     return printError(error.message);
@@ -53,12 +59,16 @@ export async function runLines(session: CliSession, source: LineSource): Promise
       return source.aroundMessage(() => report(error));
     });
     const line = await next;
-    if (line === undefined) return;
+    if (line === undefined) break;
     const words = lineWords(line);
     if (words === null) await print('Invalid argument(s)\n');
-    else if (/^(quit|exit)$/i.test(words[0] ?? '')) return;
-    else if (words.length > 0) await runLine(session, words).catch(report);
+    else if (/^(quit|exit)$/i.test(words[0] ?? '')) break;
+    else if (words.length > 0) {
+      await runLine(session, words).catch(report);
+      hasLostLine ||= isScript && session.isUnreachable;
+    }
   }
+  return hasLostLine || session.isUnreachable ? 1 : 0;
 }
 
 /** A line may begin with a number of repetitions. */

@@ -36,6 +36,8 @@ export class CliSession {
   state = new ConnectionState();
   /** Whether the commands come from standard input. */
   readsLines = false;
+  /** Whether the last attempt to connect has failed. */
+  isUnreachable = false;
   private current: CliConnection | null = null;
   /** The database that a new connection selects. */
   private database: number;
@@ -63,7 +65,9 @@ export class CliSession {
   async connect(): Promise<boolean> {
     const { flags } = this.options;
     this.disconnect();
+    this.isUnreachable = true;
     this.current = await CliConnection.open(this.address, this.options);
+    this.isUnreachable = false;
     const password = passwordOf(this.options);
     const user = flags['--user'] === undefined ? [] : [flags['--user']];
     const isRejected = password !== undefined && !(await this.prepare('AUTH', ...user, password));

@@ -220,7 +220,6 @@ t.test('options, arguments and failures', { skip }, async (t) => {
     ...[`-p ${closed} ping`, `-p ${closed} --scan`],
   ];
   for (const line of lines) await compare(t, `-p ${port} ${line}`, BYTES, { cwd });
-  await compare(t, `-p ${closed}`, 'ping\n');
   for (const input of [
     '',
     'ping',

@@ -72,6 +72,21 @@ t.test('errors and warnings say what is wrong', async (t) => {
   t.matchStrict(await runClient(t, cli('-v')), { code: 0, stdout: /^valkey-cli 9\.1\.2 / });
 });
 
+t.test('a failed connection exits with 1 in every mode', async (t) => {
+  const [{ port }, closed] = [await startServing(t), await freePort()];
+  const modes = ['', '-x get', '--pipe', '--scan', '--rdb -', '--eval none', 'help set'];
+  for (const [line, input, code] of [
+    ...modes.map((mode) => [`-p ${closed} ${mode}`, 'ping\n', 1]),
+    [`-p ${closed}`, '', 1],
+    [`-p ${closed}`, `ping\nconnect 127.0.0.1 ${port}\nping`, 1],
+    [`-p ${closed}`, `connect 127.0.0.1 ${port}\nping`, 0],
+    [`-p ${port}`, `ping\nconnect 127.0.0.1 ${closed}\nquit`, 1],
+  ]) {
+    const expected = { code, stderr: /Could not connect/ };
+    t.matchStrict(await runClient(t, cli(line.trim()), input), expected, `${line} ${input}`);
+  }
+});
+
 t.test('a server that misbehaves ends the client', async (t) => {
   for (const [answer, line, stderr] of [
     [() => '', '--tls -t 0.1 ping', /Connection timed out/],
