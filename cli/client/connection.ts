@@ -10,13 +10,14 @@ import {
   type ReplyStreamVisitor,
 } from '../../protocol/reply-stream.js';
 import { type Address, formatAddress } from '../../redirect/address.js';
+import { keepAlive } from '../../runtime/keep-alive.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import type { ReplyLayout } from './layouts.js';
 import { print } from './output.js';
 
 /** A longer reply is printed while it arrives. */
 const MAX_HELD_BYTES = 64 * 1024;
-const KEEP_ALIVE_MS = 15_000;
+const KEEP_ALIVE_SECONDS = 15;
 
 /** A byte string, or the chunks of a value that may be too large for one. */
 export type CliArgument = string | readonly Buffer[];
@@ -61,7 +62,7 @@ export class CliConnection {
       const timeOut = (): Socket => socket.destroy(new Error('Connection timed out'));
       socket.setTimeout(Math.ceil(1000 * Number(flags['-t'] ?? 0)), timeOut);
       await once(socket, flags['--tls'] ? 'secureConnect' : 'connect');
-      socket.setTimeout(0, timeOut).setNoDelay().setKeepAlive(true, KEEP_ALIVE_MS);
+      keepAlive(socket.setTimeout(0, timeOut).setNoDelay(), KEEP_ALIVE_SECONDS);
       return connection;
     } catch (cause) {
       const reason = byteString(systemErrorText(cause));

@@ -4,12 +4,14 @@
  * Each node opens one connection to each other node. What they mean to the cluster, the user of the bus decides: it
  * knows each connection by a link of its own.
  */
+
 import type net from 'node:net';
 import { Header, LIGHT, TYPE_NAMES } from '../../cluster/format/packet-layout.js';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
 import type { IdSet } from '../../cluster/node-table.js';
 import type { NodePorts, Packet } from '../../cluster/packet.js';
+import { keepAlive } from '../../runtime/keep-alive.js';
 import type { Endpoint } from '../../runtime/listen.js';
 import type { ServerContext } from '../context/context.js';
 import { LinkSocket } from './link.js';
@@ -88,7 +90,9 @@ export class Bus<Link extends BusLink> {
   }
 
   private accept(socket: net.Socket): void {
-    if (!this.context.config.values.tlsCluster) {
+    const { clusterNodeTimeout, tlsCluster } = this.context.config.values;
+    keepAlive(socket, 2 * Math.floor(clusterNodeTimeout / 1000));
+    if (!tlsCluster) {
       this.startInbound(socket);
       return;
     }

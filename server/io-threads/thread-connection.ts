@@ -1,5 +1,7 @@
 /** A connection in the I/O thread that reads and writes it. */
+
 import type net from 'node:net';
+import { keepAlive } from '../../runtime/keep-alive.js';
 import { readInto } from '../context/sockets.js';
 import { SocketTransport } from '../network/socket-transport.js';
 import { TlsTransport } from '../network/tls-transport.js';
@@ -84,7 +86,7 @@ export class ThreadConnection {
     else if (kind === ToThread.destroy) socket?.destroy();
     else if (kind === ToThread.disableNoDelay) transport?.disableNoDelay();
     else if (kind === ToThread.keepAlive) {
-      socket?.setKeepAlive(true, Number(bytes.toString('latin1', start, end)) * 1000);
+      if (socket) keepAlive(socket, Number(bytes.toString('latin1', start, end)));
     } else if (kind === ToThread.pauseReading) {
       this.isPaused = true;
       socket?.pause();

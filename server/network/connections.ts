@@ -1,10 +1,12 @@
 /** Accepted connections: who is let in, and how requests are read, with one shared buffer. */
+
 import type net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 import { withView } from '../../protocol/bytes/byte-views.js';
 import { MAX_CLIENTS, PROTECTED_MODE } from '../../protocol/refusals/clients.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
+import { keepAlive } from '../../runtime/keep-alive.js';
 import type { Authentication } from '../clients/authentication.js';
 import type { Clients } from '../clients/clients.js';
 import { isLoopback } from '../clients/is-local.js';
@@ -251,7 +253,9 @@ export class Connections {
    * @param database - The one that is selected.
    */
   servePrimary(socket: net.Socket, buffered: Buffer, database: number): Client {
-    const rest = socket.read() as Buffer | null;
+    const received = [buffered];
+    // Each call returns one chunk.
+    while (socket.readableLength > 0) received.push(socket.read());
     socket.removeAllListeners();
     const isSecure = 'encrypted' in socket;
     const client = isSecure ? this.serveSecure(socket as TLSSocket) : this.serve(socket, '');
@@ -264,8 +268,8 @@ export class Connections {
     client.limits.isStream = true;
     client.limits.maxBulkBytes = Number.MAX_SAFE_INTEGER;
     const { turns } = this.parts;
-    for (const bytes of [buffered, rest]) {
-      if (bytes?.length) turns.receive(client, bytes, bytes.length);
+    for (const bytes of received) {
+      if (bytes.length > 0 && !client.closed) turns.receive(client, bytes, bytes.length);
     }
     return client;
   }
@@ -339,7 +343,7 @@ export class Connections {
     socket.on('end', () => this.ended(client));
     socket.on('error', (error) => this.failed(client, tlsErrorText(error)));
     socket.on('close', () => this.forget(client));
-    if (!client.transport?.isUnixSocket) this.keepAlive(socket);
+    if (!client.transport?.isUnixSocket) keepAlive(socket, this.context.config.values.tcpKeepalive);
     socket.resume();
   }
 
@@ -360,11 +364,6 @@ export class Connections {
 
   private forget(client: Client): void {
     this.context.attempt('while a client was forgotten', () => this.parts.clients.forget(client));
-  }
-
-  private keepAlive(socket: net.Socket): void {
-    const { tcpKeepalive } = this.context.config.values;
-    if (tcpKeepalive > 0) socket.setKeepAlive(true, tcpKeepalive * 1000);
   }
 
   /** As `accept` and `acceptSecure`, for a connection that another thread has accepted. */
