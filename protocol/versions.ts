@@ -54,6 +54,9 @@ export function versionNumber(version: string): number {
   return version.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
 }
 
+/** The first Valkey without the bugs that docs/valkey-faults.md lists as fixed. */
+export const FIXED_VERSION = versionNumber('9.1.3');
+
 /** The first version of a product that has a feature; null if none has it. */
 export function firstVersion(feature: Versioned, product: 'valkey' | 'redis'): string | null {
   const { redisSince, since, actualSince = since } = feature;

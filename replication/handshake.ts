@@ -20,7 +20,9 @@ export interface PrimaryAddress {
 /** A capability of our own, which Valkey ignores: the replica reads both forms of `persistence/rdb/back-lengths.ts`. */
 export const ANY_BACK_LENGTHS = 'any-back-lengths';
 
-/** The reply to a replica's REPLCONF VERSION when this server follows a Redis, and so passes Redis' stream on. */
+/** The reply to the REPLCONF VERSION of a replica with that capability. It tells the replica that its primary is no other server. */
+export const IS_OWN = 'OK valkey-ts';
+/** That reply when this server follows a Redis, and so passes Redis' stream on. */
 export const RELAYS_REDIS = 'OK relays-redis';
 
 /** Length of the EOF mark that ends a diskless RDB transfer. */
@@ -107,6 +109,8 @@ export class ReplicaHandshake {
   downSinceMs = -1;
   /** When the primary chose between a full and a partial sync. */
   psyncAnsweredAtMs = 0;
+  /** Whether the primary has said that it is valkey-ts. */
+  isPrimaryOwn = false;
 
   private readonly host: HandshakeHost;
   /** Handlers for the outstanding replies, in order. */
@@ -262,7 +266,10 @@ export class ReplicaHandshake {
     const replconf = (option: string, ...words: string[]) => {
       requests.push(['REPLCONF', ...words]);
       replies.push((line) => {
-        if (option === 'VERSION') this.host.follow(showsRedis(line));
+        if (option === 'VERSION') {
+          this.host.follow(showsRedis(line));
+          this.isPrimaryOwn = line === `+${IS_OWN}` || line === `+${RELAYS_REDIS}`;
+        }
         if (line[0] === '-') {
           const text = `Primary does not understand REPLCONF ${option}: ${line}`;
           this.host.notice(`(Non critical) ${text}`);

@@ -102,6 +102,16 @@ export class ServerCall extends ClientCall {
     return server.rules.appliesTo(client) ? server.rules.withoutDisabled(commands) : commands;
   }
 
+  override get originVersion(): number {
+    return this.mustObey ? this.server.loading.valkeyVersion : super.originVersion;
+  }
+
+  override resultVaries(): void {
+    super.resultVaries();
+    if (this.mustObey)
+      this.server.primaryLink.varyingResults.report(this.entry?.fullName ?? '', this.client);
+  }
+
   override checkDerivedKeys(name: Uint8Array, slotError: Refusal | null): void {
     const { client, entry, isFromScript, server } = this;
     // With this rule on, it reports and throws the error of a cluster too.

@@ -133,6 +133,22 @@ export abstract class Call extends RequestArguments {
     return false;
   }
 
+  /**
+   * The version of Valkey that has presumably run an obeyed request, as a `versionNumber`: see `Loading.valkeyVersion`. Infinite
+   * for a client's request, which gets all fixes.
+   */
+  get originVersion(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Reports that the result of this write depends on the server that runs it. A primary propagates the result, and a replica
+   * of another server gets that server's by a full sync.
+   */
+  resultVaries(): void {
+    this.effects.propagatesResults = true;
+  }
+
   /** Whether the request is for a pinned version that is older than `change`. Prefer data in `CommandSpec.changes`. */
   predates(_change: Versioned): boolean {
     return false;

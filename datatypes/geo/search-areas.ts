@@ -51,13 +51,17 @@ const DIRECTIONS: readonly (readonly [number, number])[] = [
   [-1, -1],
 ];
 
+/** Whether the centre lies beyond all geohashes, as that of a polygon near a pole can. */
+export function isPolar({ centre }: Shape): boolean {
+  return Math.abs(centre.latitude) > LATITUDE_MAX;
+}
+
 /** The geohashes that may contain members inside a shape, each once, in the order in which they are searched. */
 export function geohashesCovering(shape: Shape): Geohash[] {
   const { centre, bounds } = shape;
-  // The centre of a polygon near a pole can lie beyond all geohashes. The four of the first step cover the earth.
-  const isPolar = Math.abs(centre.latitude) > LATITUDE_MAX;
-  let step = isPolar ? 1 : stepFor(shape.reachM, centre.latitude);
-  let middle = geohashAt(centre.longitude, isPolar ? 0 : centre.latitude, step);
+  // The four geohashes of the first step cover the earth.
+  let step = isPolar(shape) ? 1 : stepFor(shape.reachM, centre.latitude);
+  let middle = geohashAt(centre.longitude, isPolar(shape) ? 0 : centre.latitude, step);
   if (step > 1 && reachesBeyond(middle, bounds)) {
     step--;
     middle = geohashAt(centre.longitude, centre.latitude, step);

@@ -16,9 +16,9 @@ import type { LargeSortedSet } from '../sorted-set/large.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
 import { newLargeSet } from '../sorted-set/value.js';
-import { formatDistance, preciseDistance } from './distance.js';
+import { formatDistance, isDoubtful, preciseDistance } from './distance.js';
 import type { Search } from './options.js';
-import { geohashesCovering } from './search-areas.js';
+import { geohashesCovering, isPolar } from './search-areas.js';
 import type { Shape } from './shape.js';
 
 const FIRST_BYTES = 256;
@@ -86,6 +86,14 @@ class FoundMembers {
     const key = (i: number) => keys[i] as number;
     const all = Array.from(keys, (_, i) => i).sort((one, other) => key(one) - key(other));
     return most < size ? all.slice(0, most) : all;
+  }
+
+  /** Whether a member was left out that is as far away as the last chosen one. */
+  splitsTie(chosen: readonly number[]): boolean {
+    if (chosen.length === this.size) return false;
+    const lastM = this.distanceM(chosen.at(-1) as number);
+    const tied = this.distancesM.filter((metres) => isDoubtful(metres, lastM));
+    return tied.length > chosen.filter((i) => isDoubtful(this.distanceM(i), lastM)).length;
   }
 
   score(i: number): number {
@@ -208,4 +216,7 @@ function storeFound(
   storeSortedSet(call, storeAt, result, event, chosen.length);
   // Valkey rounds some distances differently, chooses other members among equal ones, and misses some near the poles.
   call.effects.propagatesResults = true;
+  if (!call.mustObey || shape === null) return;
+  if ((storesDistance && chosen.length > 0) || found.splitsTie(chosen) || isPolar(shape))
+    call.resultVaries();
 }

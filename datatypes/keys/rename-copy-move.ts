@@ -1,4 +1,5 @@
 /** RENAME, RENAMENX, COPY and MOVE. */
+
 import { equalBytes } from '../../protocol/bytes/compare.js';
 import { DB_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { SAME_OBJECT } from '../../protocol/refusals/keys.js';
@@ -10,6 +11,8 @@ import { command, FAST_PATH } from '../command/command.js';
 import { readInt32 } from '../command/options.js';
 import type { Database } from '../keyspace/database.js';
 import { NONE, type Ref } from '../store/arena.js';
+import { FieldTable } from '../store/encodings/field-table.js';
+import { Type } from '../store/entry.js';
 
 /** The functions of modules that follow a renaming, by the code of a type: `keyspace.singleton(RenameHooks)`. */
 export class RenameHooks {
@@ -138,10 +141,18 @@ function copyKey(call: Call): boolean {
   if (source === NONE) return false;
   const taken = call.write(2, target);
   if (taken !== NONE && !replace) return false;
+  // Valkey before 9.1.3 leaves expired fields out, but only on the primary.
+  if (call.mustObey && hasExpiredFields(call, source)) call.resultVaries();
   putCopy(call, source, target, 2, taken, false);
   call.effects.changed(target, call.bytes(2), 1);
   call.effects.notify(target, EventClass.generic, 'copy_to', call.bytes(2));
   return true;
+}
+
+function hasExpiredFields({ clock, keyspace }: Call, ref: Ref): boolean {
+  if (!keyspace.entries.hasVolatileFields(ref)) return false;
+  const table = keyspace.collections.viewer(Type.hash, FieldTable);
+  return table.open(keyspace.entries.value(ref)).expiries.earliestMs < clock.now();
 }
 
 /** Reads `[DB index] [REPLACE]` from argument 3 on. */

@@ -357,7 +357,19 @@ function firstByStrings(
   const sign = descending ? -1 : 1;
   const prefixes = prefixesOf(strings, missing);
   for (let i = 0; i < prefixes.length; i++) prefixes[i] = sign * (prefixes[i] as number);
-  return sortedIndexes(prefixes, (one, other) => sign * compareStrings(strings, one, other), count);
+  const compare = (one: number, other: number): number =>
+    sign * compareStrings(strings, one, other);
+  if (by === null || storeAt === 0 || !call.mustObey)
+    return sortedIndexes(prefixes, compare, count);
+  // A tie with the first element that is left out counts too.
+  const sorted = sortedIndexes(prefixes, compare, Math.min(count + 1, elements.count));
+  const tiesWithPrevious = (one: number, i: number): boolean => {
+    const other = sorted[i] as number;
+    const isTie = missing[one] === missing[other] && compare(one, other) === 0;
+    return isTie && compareStrings(elements, one, other) !== 0;
+  };
+  if (sorted.subarray(1).some(tiesWithPrevious)) call.resultVaries();
+  return sorted.subarray(0, count);
 }
 
 /**

@@ -3,6 +3,7 @@
 import { noInputKeys, WEIGHT_NOT_A_FLOAT } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { type CommandSpec, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
+import { FIXED_VERSION } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit } from '../command/options.js';
@@ -44,11 +45,11 @@ interface Combination {
   readonly aggregate: Aggregate;
   readonly withScores: boolean;
   readonly batch: ElementBatch;
-  /** Whether 0 times infinity stays NaN until it is aggregated, as in Redis' intersection. In Valkey it is 0. */
+  /** Whether 0 times infinity stays NaN until it is aggregated, as in the intersection of Redis, and of Valkey before 9.1.3. */
   readonly keepsNaN: boolean;
   /** AGGREGATE COUNT, which Valkey would reject. */
   readonly counts: boolean;
-  /** Whether a term of an intersection was 0 times infinity. Valkey 9.1.0 to 9.1.2 treat that as Redis does. */
+  /** Whether a term of an intersection was 0 times infinity. */
   hasNaN: boolean;
 }
 
@@ -97,7 +98,7 @@ function readCombination(
     aggregate,
     withScores,
     batch,
-    keepsNaN: call.speaksRedis,
+    keepsNaN: call.speaksRedis || call.originVersion < FIXED_VERSION,
     counts,
     hasNaN: false,
   };
@@ -213,9 +214,10 @@ export function storeCombined(call: Call, operation: Operation, mayCount = false
   const name = `z${operation}store`;
   const combination = readCombination(call, 2, name, operation, mayCount);
   storeSortedSet(call, 1, combine(call, operation, combination), name);
-  const { counts, hasNaN, keepsNaN } = combination;
-  if (counts || hasNaN) call.effects.propagatesResults = true;
-  if (counts || (hasNaN && keepsNaN)) call.effects.usedNewerSyntax('translated');
+  const { counts, hasNaN } = combination;
+  if (hasNaN) call.resultVaries();
+  if (counts) call.effects.propagatesResults = true;
+  if (counts || (hasNaN && call.speaksRedis)) call.effects.usedNewerSyntax('translated');
 }
 
 const COMBINE_SPEC = {

@@ -13,8 +13,10 @@ import {
   text,
   word,
 } from '../../protocol/spec.js';
+import { FIXED_VERSION, versionNumber } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { LargeSortedSet } from './large.js';
 import {
   hasMixedScores,
   limitSpan,
@@ -91,7 +93,20 @@ function readSpan(call: Call, { keyAt }: RangeForm, request: RangeRequest) {
   const maxAt = backwards ? startAt : startAt + 1;
   const range =
     by === 'score' ? readScoreRange(call, minAt, maxAt) : readLexRange(call, minAt, maxAt);
-  return (set: SortedSet): RankSpan => limitSpan(spanOf(set, range, backwards), offset, count);
+  return (set: SortedSet): RankSpan => {
+    const span = spanOf(set, range, backwards);
+    return limitSpan(
+      span,
+      offset < 0 && countsFromEnd(call, set) ? span.count + offset : offset,
+      count,
+    );
+  };
+}
+
+/** Whether a negative offset has counted from the end where an obeyed request first ran. */
+function countsFromEnd({ originVersion }: Call, set: SortedSet): boolean {
+  const hasBug = originVersion >= versionNumber('8.0.0') && originVersion < FIXED_VERSION;
+  return hasBug && set instanceof LargeSortedSet;
 }
 
 function replyRange(call: Call, form: RangeForm): void {
@@ -257,14 +272,12 @@ const zrangestore = command(
     const set = readSortedSet(call, 2);
     if (set === null) return storeSortedSet(call, 1, newLargeSet(call.keyspace), 'zrangestore');
     const { from, count } = findSpan(set);
-    // Valkey 9.1.0 to 9.1.2 count a negative offset from the end of a large set.
-    if (request.offset < 0 || (request.by === 'lex' && hasMixedScores(set)))
-      call.effects.propagatesResults = true;
+    if (request.offset < 0 || (request.by === 'lex' && hasMixedScores(set))) call.resultVaries();
     const rank = request.backwards ? set.size - from - count : from;
     const result = copyToLarge(call.keyspace, set, rank, count);
     // Valkey may begin even a large result as a listpack, which stores -0 as 0.
-    if (call.effects.propagates && negativeZeroMember(result) !== null)
-      call.effects.propagatesResults = true;
+    if ((call.effects.propagates || call.mustObey) && negativeZeroMember(result) !== null)
+      call.resultVaries();
     storeSortedSet(call, 1, result, 'zrangestore');
   },
 );

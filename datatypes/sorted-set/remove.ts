@@ -114,7 +114,8 @@ const zremrangebylex = command(
     removeSpan(call, 'zremrangebylex', (set) => {
       const span = spanOf(set, range, false);
       const { count, from } = span;
-      if (count > 0 && call.effects.propagates && hasMixedScores(set))
+      if (call.mustObey && hasMixedScores(set)) call.resultVaries();
+      else if (count > 0 && call.effects.propagates && hasMixedScores(set))
         call.effects.propagateAs([
           'ZREMRANGEBYRANK',
           call.bytes(1),

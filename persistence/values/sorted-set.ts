@@ -63,7 +63,7 @@ const TEXT_INFINITE = 254;
 const TEXT_MINUS_INFINITE = 255;
 
 /** Whether Valkey would convert the set to a listpack when it loads it, and so turn a score of -0 into 0. */
-function losesSign(keyspace: Keyspace, set: SortedSet): boolean {
+export function losesSign(keyspace: Keyspace, set: SortedSet): boolean {
   if (!(set instanceof LargeSortedSet) || !mayBePacked(keyspace, set.size, 0)) return false;
   return negativeZeroMember(set) !== null && fitsListpack(keyspace, set);
 }

@@ -38,7 +38,7 @@ import {
 } from '../../protocol/refusals/replication.js';
 import { block, integer, oneOf, text, word } from '../../protocol/spec.js';
 import { lineWords } from '../../protocol/split-words.js';
-import { ANY_BACK_LENGTHS, RELAYS_REDIS } from '../../replication/handshake.js';
+import { ANY_BACK_LENGTHS, IS_OWN, RELAYS_REDIS } from '../../replication/handshake.js';
 import type { Replconf } from '../../replication/replicas.js';
 import { MAX_REPLY_BUFFER_BYTES } from '../clients/state/output.js';
 import type { FailoverOptions } from '../replication/failover.js';
@@ -252,7 +252,8 @@ const replconf = command(
       call.argc === 3 &&
       call.is(1, 'version') &&
       server.replication.replconfOf(client).capaAnyBackLengths;
-    call.reply.simple(isTold && server.context.emulation.followsRedis ? RELAYS_REDIS : 'OK');
+    if (isTold) call.reply.simple(server.context.emulation.followsRedis ? RELAYS_REDIS : IS_OWN);
+    else call.reply.ok();
   },
 );
 

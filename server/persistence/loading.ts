@@ -12,10 +12,12 @@ import {
 import { type AuxiliaryLoad, ModuleFormats } from '../../persistence/values/module.js';
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
+import { versionNumber } from '../../protocol/versions.js';
 import { sleep } from '../../runtime/clock.js';
 import { loopIterations } from '../../runtime/event-loop.js';
 import { fileErrorText, pathOf, systemErrorText } from '../../runtime/strerror.js';
 import { traceOf } from '../../runtime/thrown.js';
+import { VERSION } from '../../runtime/version.js';
 import type { Client } from '../clients/state/client.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
@@ -100,6 +102,11 @@ export class Loading {
   hasEmptied = false;
   /** Whether a Redis since 7.4 wrote the RDB of the last load. */
   isOfRedis = false;
+  /**
+   * The version of Valkey that wrote the RDB of the last load, as a `versionNumber`; 0 for Redis, and our own without an RDB. It
+   * is a guess at who has run the requests that follow, because the server may have been upgraded since.
+   */
+  valkeyVersion = versionNumber(VERSION);
   /** Keys loaded and skipped by the last load. */
   keysLoaded = 0;
   keysExpired = 0;
@@ -261,6 +268,7 @@ export class Loading {
     this.startedBy = this.parts.clients.executing;
     this.hasEmptied = false;
     this.isOfRedis = false;
+    this.valkeyVersion = versionNumber(VERSION);
     this.startedAtMs = clock.now();
     this.loadingSinceMs = this.context.steadyMs;
     this.totalBytes = totalBytes;
@@ -393,9 +401,13 @@ export class Loading {
   private handleAuxField(name: string, value: string): void {
     const { clock, lifecycle, log } = this.context;
     if (name.startsWith('%')) log.notice(`RDB '${name}': ${value}`);
-    else if (name === 'valkey-ver') log.notice(`Loading RDB produced by Valkey version ${value}`);
-    else if (name === 'redis-ver') log.notice(`Loading RDB produced by Redis version ${value}`);
-    else if (name === 'ctime') {
+    else if (name === 'valkey-ver') {
+      this.valkeyVersion = versionNumber(value);
+      log.notice(`Loading RDB produced by Valkey version ${value}`);
+    } else if (name === 'redis-ver') {
+      this.valkeyVersion = 0;
+      log.notice(`Loading RDB produced by Redis version ${value}`);
+    } else if (name === 'ctime') {
       this.rdbCreatedAtSeconds = Number(value);
       const age = Math.floor(clock.now() / 1000) - Number(value);
       log.notice(`RDB age ${Math.max(0, age)} seconds`);

@@ -31,6 +31,7 @@ import type { FullSyncReceiver } from './full-sync.js';
 import type { MissingData } from './missing-data.js';
 import type { PrimaryStream } from './primary-stream.js';
 import { RdbChannel } from './rdb-channel.js';
+import { VaryingResults } from './varying-results.js';
 
 const TICK_MS = 1000;
 /** The limit for a line of the handshake. */
@@ -61,6 +62,7 @@ interface DatabasePosition extends ReplicationPosition {
 
 export class PrimaryLink implements HandshakeHost {
   readonly handshake = new ReplicaHandshake(this);
+  readonly varyingResults: VaryingResults;
 
   private readonly context: ServerContext;
   private readonly parts: PrimaryLinkParts;
@@ -75,6 +77,8 @@ export class PrimaryLink implements HandshakeHost {
   peakPendingBytes = 0;
   /** The time from the reply to PSYNC until the RDB was loaded; -1 before the first full sync. */
   lastFullSyncMs = -1;
+  /** How many full syncs have succeeded. */
+  fullSyncs = 0;
   /** Dual-channel sync: whether the RDB is loaded, and +CONTINUE is still outstanding. */
   private waitsForPsync = false;
   /** Whether the dataset matches the replication ID and offset, so that a partial resync may be tried. */
@@ -83,6 +87,7 @@ export class PrimaryLink implements HandshakeHost {
   constructor(context: ServerContext, parts: PrimaryLinkParts) {
     this.context = context;
     this.parts = parts;
+    this.varyingResults = new VaryingResults(context, this);
     parts.clients.whenGone((client) => {
       if (client === parts.primaryStream.client) this.lost();
     });
@@ -216,12 +221,17 @@ export class PrimaryLink implements HandshakeHost {
     this.forceFullResync('a write of the primary failed');
   }
 
-  /** The data differs from the primary's: drops the link, and asks for a full resync. */
-  forceFullResync(reason: string): void {
+  /**
+   * The data differs from the primary's: drops the link, and asks for a full resync.
+   *
+   * @param isPaced - Whether the caller limits how often this happens, so that no backoff is needed.
+   */
+  forceFullResync(reason: string, isPaced = false): void {
     if (!this.hasCachedPrimary) return;
     this.warning(`A full resynchronization is needed: ${reason}.`);
     this.discardCachedPrimary(reason);
-    this.handshake.streamFailed(this.nowMs);
+    if (isPaced) this.handshake.fail(this.nowMs);
+    else this.handshake.streamFailed(this.nowMs);
   }
 
   /** The dataset no longer matches its replication ID and offset. Valkey: replicationDiscardCachedPrimary. */
@@ -446,6 +456,7 @@ export class PrimaryLink implements HandshakeHost {
       ended: (succeeded) => {
         if (!succeeded) return this.handshake.loadFailed(this.nowMs);
         this.lastFullSyncMs = Math.round(this.nowMs - this.handshake.psyncAnsweredAtMs);
+        this.fullSyncs++;
         replication.adoptPosition(position);
         if (loading.isOfRedis) this.follow(true);
         // Only now: a sync that breaks off leaves the old position, with its database.
