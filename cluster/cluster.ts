@@ -6,6 +6,7 @@
  */
 
 import { isSameSet } from '../datatypes/keyspace/slot-set.js';
+import { copied } from '../protocol/bytes/byte-views.js';
 import { continueElection, receiveVote, receiveVoteRequest, resetElection } from './election.js';
 import {
   broadcastFail,
@@ -387,8 +388,8 @@ export class Cluster {
         full ??= {
           type,
           sender: this.state.sender(),
-          channel: Buffer.from(channel),
-          message: Buffer.from(message),
+          channel: copied(channel),
+          message: copied(message),
         };
         host.send(outbound, full);
       }

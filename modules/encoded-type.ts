@@ -9,6 +9,7 @@ import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
 import { NONE } from '../datatypes/store/arena.js';
 import { Collection } from '../datatypes/store/collection.js';
 import type { ValueType } from '../persistence/values/module.js';
+import { copied } from '../protocol/bytes/byte-views.js';
 import { Misuse, withoutPromise } from '../protocol/misuse.js';
 import { isBytes } from '../runtime/checks.js';
 import { addValue, readValue, typeCode } from './values.js';
@@ -69,7 +70,7 @@ class EncodedValue extends Collection {
 export function encodedType<T>(options: EncodedTypeOptions<T>): EncodedType<T> {
   const { name, version = 0 } = options;
   const decode = (bytes: Uint8Array, from: number) =>
-    withoutPromise(`decode of ${name}`, options.decode(Buffer.from(bytes), from));
+    withoutPromise(`decode of ${name}`, options.decode(copied(bytes), from));
   const store = (keyspace: Keyspace, value: T) => {
     const encoded = withoutPromise(`encode of ${name}`, options.encode(value));
     const bytes = typeof encoded === 'string' ? Buffer.from(encoded) : encoded;

@@ -54,13 +54,18 @@ export interface SnapshotTarget extends SnapshotSink {
   discard(): void;
 }
 
+/** Whether the memory around written bytes may be reused. Shorter ones can be a part of Node's pool, which others use too. */
+function isSpare({ buffer, length }: Uint8Array): boolean {
+  return length >= Buffer.poolSize / 2 && buffer.byteLength >= SMALLEST_SPARE_BYTES;
+}
+
 /** Written buffers, kept for reuse. */
 export class BufferPool {
   private readonly buffers: Uint8Array[] = [];
 
-  add({ buffer }: Uint8Array): void {
-    const { byteLength } = buffer;
-    if (byteLength < SMALLEST_SPARE_BYTES || byteLength > MAX_SPARE_BYTES) return;
+  add(bytes: Uint8Array): void {
+    const { buffer } = bytes;
+    if (!isSpare(bytes) || buffer.byteLength > MAX_SPARE_BYTES) return;
     if (this.buffers.length < MAX_SPARES) this.buffers.push(Buffer.from(buffer));
   }
 
@@ -99,7 +104,7 @@ export class BlockingFile implements SnapshotSink {
   write(bytes: Uint8Array): void {
     attempt('write', () => {
       writeWhole(this.file, bytes);
-      if (bytes.buffer.byteLength >= SMALLEST_SPARE_BYTES) this.spare = Buffer.from(bytes.buffer);
+      if (isSpare(bytes)) this.spare = Buffer.from(bytes.buffer);
       this.unsyncedBytes += bytes.length;
       if (!this.options.syncsInPieces || this.unsyncedBytes < SYNC_EVERY_BYTES) return;
       this.file.sync();

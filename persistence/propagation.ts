@@ -7,6 +7,7 @@
  *
  * When there is no memory for a part of a unit, no sink gets any of the unit.
  */
+import { ownText } from '../protocol/bytes/byte-views.js';
 import { GrowingBytes } from '../protocol/bytes/growing-bytes.js';
 import type { Request } from '../protocol/request.js';
 import type { Words } from '../protocol/words.js';
@@ -37,8 +38,8 @@ interface QueuedRequest {
   end: number;
 }
 
-const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n');
-const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n');
+const MULTI = ownText('*1\r\n$5\r\nMULTI\r\n');
+const EXEC = ownText('*1\r\n$4\r\nEXEC\r\n');
 const SMALLEST_BUFFER_BYTES = 4096;
 /** With this many bytes or requests queued, they are written before the unit ends. */
 const LONG_COUNT = 16_384;

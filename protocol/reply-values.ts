@@ -1,5 +1,5 @@
 /** Replies of a single value, such as a string, a number or an error: one method per RESP type. */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from './bytes/byte-views.js';
+import { ByteViews, copyWords, LONG_COPY_BYTES, ownText } from './bytes/byte-views.js';
 import { MAX_DOUBLE, writeDouble } from './bytes/doubles.js';
 import { copyLong, moveBytes } from './bytes/native-copy.js';
 import { integerLength, writeInteger } from './bytes/numbers.js';
@@ -13,7 +13,7 @@ export const MAX_HEADER_BYTES = 24;
 /** Longer text does not fit into a reply buffer. */
 const MAX_LINE_BYTES = BUFFER_BYTES - MAX_HEADER_BYTES;
 
-const bytesOf = (text: string): Uint8Array => Buffer.from(text, 'latin1');
+const bytesOf = (text: string): Uint8Array => ownText(text, 'latin1');
 const OK = bytesOf('+OK\r\n');
 const PONG = bytesOf('+PONG\r\n');
 const QUEUED = bytesOf('+QUEUED\r\n');

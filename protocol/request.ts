@@ -4,7 +4,7 @@
  * A server reads most requests straight from its read buffer, so the offsets are valid only until the next read.
  * `copy` makes a request that stays valid.
  */
-import { fewBytes, NO_BYTES } from './bytes/byte-views.js';
+import { NO_BYTES, ownBytes, withView } from './bytes/byte-views.js';
 import { copyLong } from './bytes/native-copy.js';
 import { integerLength } from './bytes/numbers.js';
 
@@ -82,7 +82,7 @@ export class Request {
   }
 
   /** A request with the same arguments and memory of its own, which is `bytes`. */
-  copy(bytes = fewBytes(this.spanBytes)): Request {
+  copy(bytes: Uint8Array = withView(ownBytes(this.spanBytes))): Request {
     const { spanBytes } = this;
     if (this.argc === 0) return new Request(0);
     const from = this.starts[0] as number;
@@ -124,9 +124,10 @@ export class Request {
   static of(args: readonly (string | Uint8Array)[]): Request {
     const parts = args.map((arg) => (typeof arg === 'string' ? Buffer.from(arg) : arg));
     const request = new Request();
-    request.bytes = Buffer.concat(parts);
+    request.bytes = ownBytes(parts.reduce((sum, { length }) => sum + length, 0));
     let at = 0;
     for (const part of parts) {
+      request.bytes.set(part, at);
       request.push(at, at + part.length);
       at += part.length;
     }

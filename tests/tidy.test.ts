@@ -531,6 +531,25 @@ t.test('stored state is handed in: only `Disk` reads and writes it', async (t) =
   t.equal(importsOfFs('server/sentinel/service.ts'), 'accessSync, constants');
 });
 
+/** Their objects last for one request, or one step of a sync. */
+const BRIEF_HOLDERS = [
+  'datatypes/geo/search.ts',
+  'modules/search/query/expansion-scores.ts',
+  'modules/search/query/phrase.ts',
+  'modules/search/store/document-set.ts',
+  'server/replication/replica/diskless-load.ts',
+];
+
+t.test("no constant or field holds a part of Node's pool of Buffers", async (t) => {
+  // server/pooled-buffers.test.ts searches a running server for what no pattern can find.
+  const target =
+    /(^(export )?const [A-Z_]+\b[^=]*|\b(readonly|private) \w+[^=(]*|\bthis\.[\w.]+ (\?\?)?)= /;
+  const pooled =
+    /(withView\()?(Buffer\.(from|concat)|fewBytes|fewNumbers|encodeRequest|scalarNode)\((?![\w.]*(buffer|page)\b)/;
+  const files = SOURCES.filter((file) => !BRIEF_HOLDERS.includes(file));
+  t.strictSame(linesWith(new RegExp(target.source + pooled.source), files), []);
+});
+
 t.test('chance is handed in: nothing asks Math for it', async (t) => {
   t.strictSame(linesWith(/\bMath\.random\b/, SOURCES), []);
 });

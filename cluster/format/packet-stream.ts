@@ -1,4 +1,5 @@
 /** Takes the packets of the bus out of a stream of bytes. */
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { HEADER_BYTES, Header, LIGHT, LIGHT_HEADER_BYTES, MAGIC } from './packet-layout.js';
 
 /** As much as is needed to know the length and the header: up to the type. */
@@ -51,8 +52,8 @@ export class PacketStream {
   /** Copies what is left of the bytes last added, so that their memory may be used again. */
   keepRest(): void {
     const last = this.more.pop();
-    if (last !== undefined) this.more.push(Buffer.from(last));
-    else this.restartWith(this.size === 0 ? NO_BYTES : Buffer.from(this.bytes.subarray(this.at)));
+    if (last !== undefined) this.more.push(copied(last));
+    else this.restartWith(this.size === 0 ? NO_BYTES : copied(this.bytes, this.at));
   }
 
   private join(): void {

@@ -1,4 +1,5 @@
 /** HINCRBY and HINCRBYFLOAT. */
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import { addLongDoubleTexts, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import {
   INT64_MAX,
@@ -82,7 +83,7 @@ const hincrby = command(
   FAST_PATH,
 );
 
-const ZERO = Buffer.from('0');
+const ZERO = ownText('0');
 
 const hincrbyfloat = command(
   {

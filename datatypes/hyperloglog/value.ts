@@ -7,6 +7,7 @@
  *   bytes 8-15   the cached estimate, lowest byte first; its highest bit is set when registers have changed since
  *   then         the registers
  */
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import { equalBytes } from '../../protocol/bytes/compare.js';
 import { moveBytes } from '../../protocol/bytes/native-copy.js';
 import { INVALID_HYPERLOGLOG, NOT_A_HYPERLOGLOG } from '../../protocol/refusals/strings.js';
@@ -20,7 +21,7 @@ import { REGISTERS } from './element-hash.js';
 import { DENSE_BYTES, denseRegister, Histogram, raiseDense, writeDense } from './registers.js';
 import { forEachRun, joinRuns, SPARSE_VALUE_MAX, SparseChange } from './sparse.js';
 
-const MAGIC = Buffer.from('HYLL');
+const MAGIC = ownText('HYLL');
 const FORM_AT = 4;
 const ESTIMATE_AT = 8;
 /** The byte whose highest bit says that the cached estimate is invalid. */

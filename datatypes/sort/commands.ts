@@ -5,7 +5,7 @@
  * numbers are sorted by their bytes, elements with equal strings keep their order.
  */
 
-import { fewNumbers } from '../../protocol/bytes/byte-views.js';
+import { fewNumbers, ownText } from '../../protocol/bytes/byte-views.js';
 import { commonPrefixLength, compareBytes } from '../../protocol/bytes/compare.js';
 import { isHexadecimal, parseDouble } from '../../protocol/bytes/doubles.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
@@ -46,7 +46,7 @@ import { type ElementVisitor, makeList, SORT_SOURCES, type SortElements } from '
 const PREFIX_BYTES = 6;
 
 /** The pattern for the element itself. */
-const ELEMENT = readPattern(Buffer.from('#'));
+const ELEMENT = readPattern(ownText('#'));
 
 const PATTERNS_IN_CLUSTER: readonly Change[] = [
   {

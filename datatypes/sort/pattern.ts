@@ -2,7 +2,7 @@
  * Patterns of SORT's BY and GET. The first `*` stands for the element: `weight_*` names a key, `object_*->field` a
  * field of a hash. `#` means the element itself. Any other pattern without a `*` names nothing.
  */
-import { fewBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
+import { fewBytes, NO_BYTES, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { copyLong } from '../../protocol/bytes/native-copy.js';
 import type { Call } from '../command/call.js';
 import { NONE } from '../store/arena.js';
@@ -82,7 +82,7 @@ export class PatternLookup extends ValueView {
     const from = before.length;
     const to = from + end - start;
     const length = to + after.length;
-    if (length > this.name.length) this.name = fewBytes(2 * length);
+    if (length > this.name.length) this.name = scratchBytes(2 * length);
     const { name } = this;
     for (let i = 0; i < from; i++) name[i] = before[i] as number;
     if (end - start < SHORT_NAME_BYTES) {

@@ -2,7 +2,7 @@
  * A small sorted set: a listpack of members in order, each followed by its score. `listpack` must point at them;
  * changes may move it.
  */
-import { fewBytes } from '../../protocol/bytes/byte-views.js';
+import { NO_BYTES, scratchBytes } from '../../protocol/bytes/byte-views.js';
 import { compareBytes } from '../../protocol/bytes/compare.js';
 import {
   MAX_DOUBLE,
@@ -23,7 +23,13 @@ export class PackedSortedSet implements SortedSet {
   private found = 0;
   /** The position of the first member that `countBelow` did not count; 0 if it counted all. */
   private boundary = 0;
-  private readonly scoreText = fewBytes(MAX_DOUBLE);
+  private scratch = NO_BYTES;
+
+  /** Made when it is first needed: many sets are opened only to be loaded. */
+  private get scoreText(): Uint8Array {
+    if (this.scratch === NO_BYTES) this.scratch = scratchBytes(MAX_DOUBLE);
+    return this.scratch;
+  }
 
   constructor(arena: Arena) {
     this.listpack = new Listpack(arena);

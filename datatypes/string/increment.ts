@@ -4,6 +4,7 @@
  * Integers up to 2^53 are added as JavaScript numbers and written in place. Only larger ones, up to an int64, need a
  * BigInt.
  */
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import { addLongDoubleTexts, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import {
   INT64_MAX,
@@ -141,7 +142,7 @@ export const decrby = command(
 );
 
 /** The value of a missing key. */
-const ZERO = { bytes: Buffer.from('0'), start: 0, end: 1 };
+const ZERO = { bytes: ownText('0'), start: 0, end: 1 };
 
 /** The error for `bytes[start, end)` and argument 2, which have no sum: one is no number, or the sum is infinite. */
 function whyNoSum(call: Call, bytes: Uint8Array, start: number, end: number): Refusal {

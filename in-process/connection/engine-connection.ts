@@ -57,7 +57,7 @@ export class EngineConnection extends ProcessTransport {
   private login: UrlLogin | null = null;
   /** Null when the connection was refused because of `maxclients`. */
   private client: Client | null = null;
-  private readonly replies = new ByteQueue();
+  private readonly replies = new ByteQueue(true);
   /** While the connection moves: the first byte of each reply, which the client must not get. */
   private hiddenReplies: number[] | null = null;
 

@@ -6,6 +6,7 @@
  */
 
 import { filled } from '../../datatypes/store/collection.js';
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import { wrongArity } from '../../protocol/refusals/common.js';
 import { BUSY_KEY } from '../../protocol/refusals/keys.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -67,7 +68,7 @@ import {
 type Host = ModuleHost<BloomSettings>;
 
 /** The seed under `bf.bloom-use-random-seed no`. */
-const FIXED_SEED = Buffer.from(
+const FIXED_SEED = ownText(
   '590ff522ea7811daa714d8093b3e7bd91d898a733e988887307f97cd28073383',
   'hex',
 );

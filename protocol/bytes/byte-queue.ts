@@ -3,11 +3,12 @@
  * before a limit in bytes applies. No write is split between chunks.
  */
 import Denque from 'denque';
-import { copyBytes } from './byte-views.js';
+import { copyBytes, ownBytes } from './byte-views.js';
 import { bufferOver } from './bytes.js';
 
 const CHUNK_BYTES = 64 * 1024;
-const MIN_SHARED_BYTES = 16 * 1024;
+/** A shorter Buffer may be a part of Node's pool. */
+const MIN_SHARED_BYTES = 32 * 1024;
 
 export interface QueuedChunk {
   readonly bytes: Uint8Array;
@@ -21,6 +22,12 @@ export class ByteQueue {
   /** The chunk that is being filled, which follows the others. */
   private tail: Buffer | null = null;
   private tailBytes = 0;
+  private readonly isReadSoon: boolean;
+
+  /** @param isReadSoon - Whether a single write is usually taken immediately, so that it may be a part of Node's pool. */
+  constructor(isReadSoon = false) {
+    this.isReadSoon = isReadSoon;
+  }
 
   get chunkCount(): number {
     return this.chunks.length + (this.tail === null ? 0 : 1);
@@ -32,9 +39,9 @@ export class ByteQueue {
     if (this.tailBytes + length > CHUNK_BYTES) this.closeTail();
     const needed = this.tailBytes + length;
     if (this.tail === null || needed > this.tail.length) {
-      const wider = Buffer.allocUnsafe(
-        this.tail === null ? needed : Math.min(2 * needed, CHUNK_BYTES),
-      );
+      const size = this.tail === null ? needed : Math.min(2 * needed, CHUNK_BYTES);
+      const wider =
+        this.isReadSoon && this.byteLength === 0 ? Buffer.allocUnsafe(size) : ownBytes(size);
       this.tail?.copy(wider, 0, 0, this.tailBytes);
       this.tail = wider;
     }

@@ -21,7 +21,8 @@ export function scratchBytes(length: number): Uint8Array {
 
 /**
  * As `scratchBytes`, for a few bytes that may have any contents at first. They are cut from Node's pool, as memory of
- * their own would take longer than many a command.
+ * their own would take longer than many a command. Like the results of `Buffer.from` and `Buffer.concat`, they must not
+ * be kept beyond the current task: each keeps all 64 KiB of its pool. Use `ownBytes`, `ownText` or `copied` for that.
  */
 export function fewBytes(length: number): Uint8Array {
   return withView(Buffer.allocUnsafe(length));
@@ -105,13 +106,20 @@ export function copyBytes(
 
 const MAX_ON_HEAP_BYTES = 64;
 
-/** A copy of `bytes[start, end)`. Use this and not `slice`, which makes no copy of a Buffer. */
-export function copied(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
+/** Memory that is no part of Node's pool, and may have any contents at first. */
+export function ownBytes(length: number): Buffer {
   // Only `alloc` puts a short array on V8's heap, which is much faster than `malloc`.
-  const copy =
-    end - start <= MAX_ON_HEAP_BYTES
-      ? Buffer.alloc(end - start)
-      : Buffer.allocUnsafeSlow(end - start);
+  return length <= MAX_ON_HEAP_BYTES ? Buffer.alloc(length) : Buffer.allocUnsafeSlow(length);
+}
+
+/** Like `Buffer.from`, for bytes that are kept. */
+export function ownText(text: string, encoding?: BufferEncoding): Buffer {
+  return copied(Buffer.from(text, encoding));
+}
+
+/** A copy of `bytes[start, end)` that may be kept. Use this and not `slice`, which makes no copy of a Buffer. */
+export function copied(bytes: Uint8Array, start = 0, end = bytes.length): Buffer {
+  const copy = ownBytes(end - start);
   copyBytes(bytes, start, end, copy, 0);
   return copy;
 }

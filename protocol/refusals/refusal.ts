@@ -4,6 +4,7 @@
  * A refusal is thrown, or passed to `ReplyWriter.error`. It is a plain object made once, so it costs no stack trace.
  * The texts are those of Valkey to the letter: clients match on the first word, some on the whole text.
  */
+import { ownText } from '../bytes/byte-views.js';
 import { untilZero } from '../bytes/bytes.js';
 
 /** An error reply. */
@@ -26,7 +27,7 @@ export class Refusal {
 
   /** The reply in RESP. Not made in advance: hundreds of refusals are declared at each start. */
   get bytes(): Uint8Array {
-    this.#bytes ??= Buffer.from(`-${this.message.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
+    this.#bytes ??= ownText(`-${this.message.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
     return this.#bytes;
   }
 }

@@ -1,5 +1,6 @@
 /** ACL LOG: the latest denials, the newest first. Equal ones of one minute share an entry. */
 
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { equalBytes } from '../../protocol/bytes/compare.js';
 import { type Clock, steadyNow } from '../../runtime/clock.js';
 import type { Config } from '../config/config.js';
@@ -45,7 +46,9 @@ export class DenialLog {
     this.clock = clock;
   }
 
-  add(facts: DenialFacts): void {
+  /** Copies the bytes. */
+  add(given: DenialFacts): void {
+    const facts = { ...given, object: copied(given.object), clientInfo: copied(given.clientInfo) };
     const { acllogMaxLen } = this.config.values;
     const times = { updatedAtMs: this.clock.now(), seenAtMs: steadyNow(this.clock) };
     const known = this.entries

@@ -38,9 +38,9 @@ export class Denials {
     this.log.add({
       reason,
       context: context ?? (client.transaction?.isOpen ? 'multi' : 'toplevel'),
-      object: Uint8Array.from(object),
+      object,
       username: username ?? client.login.name,
-      clientInfo: Uint8Array.from(line.bytes.subarray(0, line.used)),
+      clientInfo: line.bytes.subarray(0, line.used),
     });
   }
 }

@@ -14,7 +14,7 @@ import type { Client } from './state/client.js';
 
 /** With so many bytes waiting, everything is written before the next request runs. */
 const FULL_BYTES = 48 * 1024;
-/** Node cuts buffers of up to about this size from its pool. */
+/** Up to this size, a copy costs less than a second write. */
 const MAX_JOINED_BYTES = 4000;
 
 export interface OutboxListener {

@@ -4,6 +4,7 @@
  */
 
 import type { Command } from '../../datatypes/command/command.js';
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import type { Request } from '../../protocol/request.js';
 import type { ArgumentSpec } from '../../protocol/spec.js';
 import { LatencyHistogram } from '../metrics/latency-histogram.js';
@@ -263,7 +264,7 @@ export class CommandTable {
     const added = [...this.byName].slice(size);
     // Filling the table anew for each module would slow the start of a server.
     if (added.length < commands.length || this.byName.size * 2 > this.mask) this.fill();
-    else for (const [name, entry] of added) this.place(Buffer.from(name, 'latin1'), entry);
+    else for (const [name, entry] of added) this.place(ownText(name, 'latin1'), entry);
     this.flat = null;
     this.onAdded();
   }
@@ -422,7 +423,7 @@ export class CommandTable {
     this.mask = 2 ** Math.ceil(Math.log2(this.byName.size * 3 + 1)) - 1;
     this.slots = new Array(this.mask + 1).fill(undefined);
     this.names = [];
-    for (const [name, entry] of this.byName) this.place(Buffer.from(name, 'latin1'), entry);
+    for (const [name, entry] of this.byName) this.place(ownText(name, 'latin1'), entry);
   }
 
   private place(name: Uint8Array, entry: CommandEntry): void {

@@ -1,6 +1,7 @@
 /** A connection in the I/O thread that reads and writes it. */
 
 import type net from 'node:net';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { keepAlive } from '../../runtime/keep-alive.js';
 import { readInto } from '../context/sockets.js';
 import { SocketTransport } from '../network/socket-transport.js';
@@ -118,7 +119,7 @@ export class ThreadConnection {
     const from = start + transport.sendSome(bytes, start, end);
     this.countAccepted(from - start);
     if (from === end) return;
-    const rest = Buffer.from(bytes.subarray(from, end));
+    const rest = copied(bytes, from, end);
     socket.write(rest, () => {
       this.countAccepted(rest.length);
       if (this.mustConfirm) this.confirm();

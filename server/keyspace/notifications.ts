@@ -4,7 +4,7 @@
  */
 import type { EventClass } from '../../datatypes/command/call.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { copyBytes, ownText } from '../../protocol/bytes/byte-views.js';
 import { EventChannel } from '../config/parameters/keyspace-events.js';
 import type { ServerContext } from '../context/context.js';
 import type { Pubsub } from '../pubsub/pubsub.js';
@@ -44,8 +44,8 @@ export class Notifications {
 
   private prefixesOf({ id }: Database): Notifications['prefixes'][number] {
     this.prefixes[id] ??= {
-      keyspace: Buffer.from(`__keyspace@${id}__:`),
-      keyevent: Buffer.from(`__keyevent@${id}__:`),
+      keyspace: ownText(`__keyspace@${id}__:`),
+      keyevent: ownText(`__keyevent@${id}__:`),
     };
     return this.prefixes[id];
   }
@@ -53,7 +53,7 @@ export class Notifications {
   private nameOf(event: string): Uint8Array {
     let name = this.names.get(event);
     if (name === undefined) {
-      name = Buffer.from(event, 'latin1');
+      name = ownText(event, 'latin1');
       this.names.set(event, name);
     }
     return name;

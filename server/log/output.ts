@@ -4,7 +4,9 @@
  * Lines that cannot be written stay in a buffer and are retried, e.g. when the disk is full or nobody reads the pipe.
  * When the buffer is full, further lines are lost. Once the buffer is written, the log tells how many were lost.
  */
+
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
+import { copied, ownText } from '../../protocol/bytes/byte-views.js';
 import { blockThread } from '../../runtime/event-loop.js';
 import { codeOf } from '../../runtime/thrown.js';
 import { startTimer } from '../../runtime/true-timers.js';
@@ -42,7 +44,7 @@ export class LogOutput implements LogSink {
       this.lost++;
       return;
     }
-    const bytes = Buffer.from(line);
+    const bytes = typeof line === 'string' ? ownText(line) : copied(line);
     this.buffered.push(bytes);
     this.bufferedBytes += bytes.length;
     // If there are other lines in the buffer, a timer for the next retry is already running.

@@ -7,7 +7,7 @@
 
 import Denque from 'denque';
 import type { Arena } from '../../datatypes/store/arena.js';
-import { copied } from '../../protocol/bytes/byte-views.js';
+import { copied, ownText } from '../../protocol/bytes/byte-views.js';
 import type { Request } from '../../protocol/request.js';
 import { OLD_BYTES } from '../../runtime/heap.js';
 import type { ConfigValues } from '../config/parameters/table.js';
@@ -17,7 +17,7 @@ export type LogKind = (typeof LOG_KINDS)[number];
 
 const MAX_ARGUMENTS = 32;
 const MAX_ARGUMENT_BYTES = 128;
-const REDACTED = Buffer.from('(redacted)');
+const REDACTED = ownText('(redacted)');
 /** Measured memory of an entry without its arguments, and of an argument without its bytes. */
 const ENTRY_BYTES = 270;
 const ARGUMENT_BYTES = 200;
@@ -155,7 +155,7 @@ function shortened(request: Request, redacted: Pick<Set<number>, 'has'> | null):
   const args: Uint8Array[] = [];
   for (let i = 0; i < shown; i++) {
     if (i === shown - 1 && argc > shown) {
-      args.push(Buffer.from(`... (${argc - shown + 1} more arguments)`));
+      args.push(ownText(`... (${argc - shown + 1} more arguments)`));
     } else if (redacted?.has(i)) args.push(REDACTED);
     else args.push(cut(request.argument(i)));
   }
@@ -166,5 +166,5 @@ function cut(argument: Uint8Array): Uint8Array {
   const left = argument.length - MAX_ARGUMENT_BYTES;
   if (left <= 0) return copied(argument);
   const head = argument.subarray(0, MAX_ARGUMENT_BYTES);
-  return Buffer.concat([head, Buffer.from(`... (${left} more bytes)`)]);
+  return copied(Buffer.concat([head, Buffer.from(`... (${left} more bytes)`)]));
 }

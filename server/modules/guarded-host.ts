@@ -7,6 +7,7 @@ import type { Pause, Steps } from '../../api/module.js';
 import type { Call } from '../../datatypes/command/call.js';
 import type { TimeLimit } from '../../modules/built-in.js';
 import { isAnswer, writeAnswer } from '../../protocol/answer.js';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { isPromise, Misuse } from '../../protocol/misuse.js';
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { RespVersion } from '../../protocol/reply-values.js';
@@ -47,7 +48,7 @@ export class GuardedHost extends Host {
     const loan = new Loan(name);
     const own: Partial<Call> = {
       effects: loan.lend(call.effects),
-      bytes: (i) => Buffer.from(call.bytes(i)),
+      bytes: (i) => copied(call.bytes(i)),
       blockForKeys: (wait) => void delays.push({ begin: () => call.blockForKeys(wait) }),
     };
     this.running = { name, call, delays };

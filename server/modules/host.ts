@@ -4,6 +4,7 @@ import type { Caller, Pause as StepPause, Steps } from '../../api/module.js';
 import type { Call } from '../../datatypes/command/call.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { Emulated, ModuleHost, PinnedFeatures, TimeLimit } from '../../modules/built-in.js';
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import type { ClientCall } from '../clients/call.js';
 import type { ClientPause } from '../clients/pause.js';
 import type { DeferredReply } from '../clients/state/blocked-request.js';
@@ -95,7 +96,7 @@ export class Host implements ModuleHost<unknown> {
   }
 
   secretBytes(count: number): Uint8Array {
-    return Buffer.from(this.context.secrets.hex(2 * count), 'hex');
+    return ownText(this.context.secrets.hex(2 * count), 'hex');
   }
 
   callerOf(call: Call): Caller {

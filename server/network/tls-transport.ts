@@ -1,6 +1,6 @@
 /** A TLS socket as a client's transport: Node encrypts the replies, so they cannot go straight to the descriptor. */
 
-import { copyBytes } from '../../protocol/bytes/byte-views.js';
+import { copyBytes, ownBytes } from '../../protocol/bytes/byte-views.js';
 import { SocketTransport } from './socket-transport.js';
 
 export class TlsTransport extends SocketTransport {
@@ -12,7 +12,8 @@ export class TlsTransport extends SocketTransport {
    */
   override send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const isWaiting = this.unsentBytes > 0;
-    const copy = Buffer.allocUnsafe(end - start);
+    // A slow client could keep any number of pools.
+    const copy = isWaiting ? ownBytes(end - start) : Buffer.allocUnsafe(end - start);
     copyBytes(bytes, start, end, copy, 0);
     this.write(copy);
     return !isWaiting;

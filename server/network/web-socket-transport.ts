@@ -1,6 +1,8 @@
 /** A WebSocket as a client's transport: its messages carry RESP, cut anywhere. */
+
 import type net from 'node:net';
 import type { WebSocket } from 'ws';
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { hashOf } from '../acl/user.js';
 import type { Client } from '../clients/state/client.js';
 import { SocketTransport } from './socket-transport.js';
@@ -41,7 +43,7 @@ export class WebSocketTransport extends SocketTransport {
   /** Replies are copied, as for TLS, so that the server's reply buffer need not wait for Node. */
   override send(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     const isWaiting = this.unsentBytes > 0;
-    this.write(Buffer.from(bytes.subarray(start, end)));
+    this.write(copied(bytes, start, end));
     return !isWaiting;
   }
 

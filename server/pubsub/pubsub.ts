@@ -5,7 +5,7 @@
  * client that gets it. The message is encoded once for each version of the protocol.
  */
 
-import { copied } from '../../protocol/bytes/byte-views.js';
+import { copied, ownText } from '../../protocol/bytes/byte-views.js';
 import { BytesMap } from '../../protocol/bytes/bytes-map.js';
 import { globMatch } from '../../protocol/bytes/glob.js';
 import { NameMap } from '../../protocol/bytes/name-map.js';
@@ -25,7 +25,7 @@ import type { PushQueue } from './push-queue.js';
 /** Memory of a name with its first subscriber, beside the bytes of the name. As measured. */
 const TOPIC_BYTES = 450;
 
-const word = (text: string): Uint8Array => Buffer.from(text, 'latin1');
+const word = (text: string): Uint8Array => ownText(text, 'latin1');
 const MESSAGE = word('message');
 const PATTERN_MESSAGE = word('pmessage');
 const SHARD_MESSAGE = word('smessage');

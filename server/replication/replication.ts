@@ -6,6 +6,7 @@
  */
 
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
+import { ownText } from '../../protocol/bytes/byte-views.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
 import { whyFullResync } from '../../replication/partial-resync.js';
@@ -39,9 +40,9 @@ import { RdbTransfer } from './primary/rdb-transfer.js';
 
 const TICK_MS = 1000;
 const COUNT_DIGITS = 4;
-const PING = Buffer.from('*1\r\n$4\r\nping\r\n');
-const GETACK = Buffer.from('*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n');
-const LINE_FEED = Buffer.from('\n');
+const PING = ownText('*1\r\n$4\r\nping\r\n');
+const GETACK = ownText('*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n');
+const LINE_FEED = ownText('\n');
 
 export interface ReplicationParts {
   readonly clients: Clients;

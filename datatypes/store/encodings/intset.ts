@@ -12,7 +12,7 @@
  * Cost: lookups O(log n), changes O(bytes behind them).
  * Source: DUMP payloads of Valkey.
  */
-import { copyBytes, fewBytes } from '../../../protocol/bytes/byte-views.js';
+import { copyBytes, NO_BYTES, scratchBytes } from '../../../protocol/bytes/byte-views.js';
 import { Int64, writeInt64Text } from '../../../protocol/bytes/int64-text.js';
 import { moveBytes } from '../../../protocol/bytes/native-copy.js';
 import { writeInteger } from '../../../protocol/bytes/numbers.js';
@@ -30,7 +30,7 @@ function widthOf(value: number): number {
 
 export class Intset extends PackedContents {
   /** The result of `readText`: `source[start, end)`. */
-  readonly source = fewBytes(MAX_INTEGER);
+  source = NO_BYTES;
   readonly start = 0;
   end = 0;
 
@@ -125,6 +125,7 @@ export class Intset extends PackedContents {
     const { view, width } = this;
     const at = this.base + HEADER_BYTES + index * width;
     const low = width === 2 ? view.getInt16(at, true) : view.getInt32(at, true);
+    if (this.source === NO_BYTES) this.source = scratchBytes(MAX_INTEGER);
     if (width < 8) this.end = writeInteger(low, this.source, 0);
     else
       this.end = writeInt64Text(

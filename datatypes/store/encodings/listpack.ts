@@ -12,9 +12,9 @@ import {
   copied,
   copyBytes,
   copyWords,
-  fewBytes,
   LONG_COPY_BYTES,
   NO_BYTES,
+  scratchBytes,
 } from '../../../protocol/bytes/byte-views.js';
 import { equalBytes, equalWords, Needle } from '../../../protocol/bytes/compare.js';
 import { Int64, writeInt64Text } from '../../../protocol/bytes/int64-text.js';
@@ -60,7 +60,8 @@ export class Listpack extends PackedContents {
   end = 0;
 
   private readonly givenViews = new ByteViews();
-  private readonly digits = fewBytes(MAX_INTEGER);
+  /** Made when it is first needed: many listpacks are opened only to be loaded. */
+  private digits = NO_BYTES;
   /** The element to be written: see `chooseForm`. */
   private form: ListpackForm = ListpackForm.int7;
   private readonly value = new Int64();
@@ -195,6 +196,7 @@ export class Listpack extends PackedContents {
   readText(p: number): void {
     this.read(p);
     if (!this.isInteger) return;
+    if (this.digits === NO_BYTES) this.digits = scratchBytes(MAX_INTEGER);
     this.source = this.digits;
     this.start = 0;
     this.end = Number.isSafeInteger(this.integer)

@@ -10,6 +10,7 @@ import {
   isContainer,
   isNumber,
   isString,
+  keptNode,
   kindOf,
   type Node,
   scalarNode,
@@ -46,11 +47,11 @@ export const NUMBERS: Wanted = { fits: isNumber, otherwise: NOT_A_NUMBER };
 const STRINGS: Wanted = { fits: isString, otherwise: NOT_A_STRING };
 const BOOLEANS: Wanted = { fits: (node) => kindOf(node) === 'boolean', otherwise: NOT_A_BOOLEAN };
 
-const TRUE = scalarNode(latin1('true'));
-const FALSE = scalarNode(latin1('false'));
-const EMPTY_STRING = scalarNode(latin1('""'));
-const INTEGER_ZERO = integerNode(0);
-const DOUBLE_ZERO = scalarNode(latin1('0.0'));
+const TRUE = keptNode(scalarNode(latin1('true')));
+const FALSE = keptNode(scalarNode(latin1('false')));
+const EMPTY_STRING = keptNode(scalarNode(latin1('""')));
+const INTEGER_ZERO = keptNode(integerNode(0));
+const DOUBLE_ZERO = keptNode(scalarNode(latin1('0.0')));
 /** The heap that a number takes in a reply that is joined there. */
 const TEXT_BYTES = 64;
 const TWO_63 = 2 ** 63;

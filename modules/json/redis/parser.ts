@@ -8,7 +8,7 @@ import { isInt64 } from '../../../protocol/bytes/int64-text.js';
 import { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { PathFacts } from '../path/matches.js';
 import type { Operator } from '../path/parser.js';
-import { type Node, scalarNode } from '../tree/nodes.js';
+import { keptNode, type Node, scalarNode } from '../tree/nodes.js';
 import { shortened } from '../tree/numbers.js';
 import { PATH_TOO_DEEP } from '../tree/refusals.js';
 import { stringNode } from '../tree/strings.js';
@@ -225,7 +225,7 @@ class Parser {
 
   private constant(): Node {
     const text = latin1(this.take(NUMBER) ?? this.take(/true|false|null/y) ?? this.fail('a value'));
-    return shortened(scalarNode(text, isInt64(text, 0, text.length)));
+    return keptNode(shortened(scalarNode(text, isInt64(text, 0, text.length))));
   }
 
   private string(): Node | null {

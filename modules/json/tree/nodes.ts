@@ -15,6 +15,7 @@
  * children of a large container can refer to blocks.
  */
 
+import { copied } from '../../../protocol/bytes/byte-views.js';
 import { equalBytes } from '../../../protocol/bytes/compare.js';
 import type { Ref } from '../../built-in.js';
 
@@ -151,7 +152,7 @@ export function nameHash(bytes: Uint8Array, at: number): number {
   return hash ^ (hash >>> 13);
 }
 
-/** A scalar with this text, in an array of its own. */
+/** A scalar with this text, for the running command: see `keptNode`. */
 export function scalarNode(text: Uint8Array, isInteger = false): Node {
   const { length } = text;
   const header = length > MAX_SHORT_SCALAR ? WIDE_HEADER : 1;
@@ -163,4 +164,9 @@ export function scalarNode(text: Uint8Array, isInteger = false): Node {
   }
   bytes.set(text, header);
   return { bytes, at: 0 };
+}
+
+/** A copy of a scalar that may outlive the command, as in a cached path. It is no part of Node's pool of Buffers. */
+export function keptNode({ bytes, at }: Node): Node {
+  return { bytes: copied(bytes, at, nodeEnd(bytes, at)), at: 0 };
 }

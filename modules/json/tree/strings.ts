@@ -11,7 +11,7 @@ import {
   writeEscape,
   writeUtf8,
 } from '../../../protocol/bytes/json-escapes.js';
-import { type Node, nodeEnd, QUOTE, scalarNode, textStart } from './nodes.js';
+import { keptNode, type Node, nodeEnd, QUOTE, scalarNode, textStart } from './nodes.js';
 
 export const BACKSLASH = 0x5c;
 const LETTER_U = 0x75;
@@ -44,9 +44,9 @@ function escapeOf(character: string): string {
   return `\\u00${HEX_DIGITS[code >> 4]}${HEX_DIGITS[code & 15]}`;
 }
 
-/** The node of a string. @param contents - One character per byte. */
+/** The node of a string, which may be kept. @param contents - One character per byte. */
 export function stringNode(contents: string): Node {
-  return scalarNode(latin1(`"${contents.replace(/[^ !#-[\]-\xff]/g, escapeOf)}"`));
+  return keptNode(scalarNode(latin1(`"${contents.replace(/[^ !#-[\]-\xff]/g, escapeOf)}"`)));
 }
 
 /** The bytes that a string stands for. Without escapes they are not copied. */

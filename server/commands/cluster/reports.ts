@@ -1,9 +1,11 @@
 /** What a node tells of the cluster: the replies of CLUSTER NODES, SLOTS, SHARDS and LINKS. */
+
 import { describeNode } from '../../../cluster/format/nodes-conf.js';
 import type { ClusterNode, Link } from '../../../cluster/node.js';
 import { savedNode, savedState } from '../../../cluster/saved-state.js';
 import type { ClusterState } from '../../../cluster/state.js';
 import { slotRanges } from '../../../datatypes/keyspace/slot-set.js';
+import { copied } from '../../../protocol/bytes/byte-views.js';
 import { ReplyWriter } from '../../../protocol/reply.js';
 import type { ServerCluster } from '../../cluster/cluster.js';
 import { hostFor, ipFor, portFor } from '../../cluster/endpoint.js';
@@ -55,7 +57,7 @@ function endpointsOf(call: ServerCall, nodes: readonly ClusterNode[]): Uint8Arra
   const reply = new ReplyWriter(call.server.context.arena, ENDPOINTS_BYTES);
   reply.resp = call.reply.resp;
   for (const node of nodes) replyEndpoint(call, reply, node);
-  return reply.consume((bytes, start, end) => Buffer.from(bytes.subarray(start, end)));
+  return reply.consume(copied);
 }
 
 /** Writes a node's endpoint, ID and networking metadata. */

@@ -1,11 +1,13 @@
 /** DEBUG DIGEST and DIGEST-VALUE. Databases with the same data have the same digest, whatever the order of their keys. */
+
 import type { Database } from '../../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../../datatypes/keyspace/keyspace.js';
 import type { Ref } from '../../../datatypes/store/arena.js';
 import { Digest } from '../../../persistence/values/digest.js';
 import { formatOf } from '../../../persistence/values/formats.js';
+import { ownText } from '../../../protocol/bytes/byte-views.js';
 
-const EXPIRES = Buffer.from('!!expire!!');
+const EXPIRES = ownText('!!expire!!');
 
 /** Adds the type of an entry, its value, and whether it has an expiry. */
 export function addValue({ keyspace }: Database, ref: Ref, digest: Digest): void {

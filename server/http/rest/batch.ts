@@ -1,5 +1,6 @@
 /** Runs one command, a pipeline or a transaction, and answers when all replies are there. */
 
+import { copied } from '../../../protocol/bytes/byte-views.js';
 import { GrowingBytes } from '../../../protocol/bytes/growing-bytes.js';
 import {
   type ReplyElement,
@@ -15,8 +16,8 @@ import { type Exchange, errorBody, RestTransport } from './transport.js';
 export type BatchKind = 'command' | 'pipeline' | 'transaction';
 export type AnswerFormat = 'json' | 'base64' | 'resp2';
 
-const MULTI = encodeRequest(['MULTI']);
-const EXEC = encodeRequest(['EXEC']);
+const MULTI = copied(encodeRequest(['MULTI']));
+const EXEC = copied(encodeRequest(['EXEC']));
 
 export class RestBatch extends RestTransport implements ReplyStreamVisitor {
   private readonly kind: BatchKind;

@@ -3,6 +3,7 @@
 import type { Disk } from '../../../persistence/disk.js';
 import { FULL_BYTES } from '../../../persistence/disk.js';
 import type { SnapshotTarget } from '../../../persistence/durable-file.js';
+import { ownText } from '../../../protocol/bytes/byte-views.js';
 import { blockThread, loopIterations } from '../../../runtime/event-loop.js';
 import type { Client } from '../../clients/state/client.js';
 import type { Transport } from '../../clients/state/transport.js';
@@ -81,7 +82,7 @@ export class DisklessTarget implements SnapshotTarget {
   /** @param eofMark - 40 characters that the data does not contain. */
   constructor(transfers: readonly RdbTransfer[], eofMark: string) {
     this.transfers = transfers;
-    this.eofMark = Buffer.from(eofMark);
+    this.eofMark = ownText(eofMark);
     for (const transfer of transfers) transfer.send(Buffer.from(`$EOF:${eofMark}\r\n`));
   }
 
