@@ -1,6 +1,7 @@
-/** Exceptions that are no fault of the server: mistakes in modules and custom commands, and files that are gone. */
+/** Exceptions that are no fault of the server: mistakes in modules and custom commands, files that are gone, and huge strings. */
 
-import { isError } from '../runtime/thrown.js';
+import { constants } from 'node:buffer';
+import { codeOf, isError } from '../runtime/thrown.js';
 import { INTERNAL_ERROR } from './refusals/common.js';
 import { type Refusal, refusal } from './refusals/refusal.js';
 
@@ -9,8 +10,20 @@ export class Misuse extends TypeError {
   override readonly name = 'Misuse';
 }
 
+export const TOO_LONG_FOR_TEXT = refusal(
+  'ERR',
+  `a string of more than ${constants.MAX_STRING_LENGTH} bytes cannot be processed`,
+);
+
+/** Whether Node or V8 could not make a string of that length. A value can be four times as long as their longest. */
+export function isTooLongForText(thrown: unknown): boolean {
+  if (codeOf(thrown) === 'ERR_STRING_TOO_LONG') return true;
+  return isError(thrown) && thrown.message === 'Invalid string length';
+}
+
 /** The reply to a request that ended in an exception. Errors are known by name, because each bundle has its own classes. */
 export function internalErrorOf(thrown: unknown): Refusal {
+  if (isTooLongForText(thrown)) return TOO_LONG_FOR_TEXT;
   if (!isError(thrown) || !['Misuse', 'MissingFile'].includes(thrown.name)) return INTERNAL_ERROR;
   return refusal('ERR', `internal error: ${thrown.message}`);
 }

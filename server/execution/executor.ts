@@ -7,7 +7,7 @@ import type { Command } from '../../datatypes/command/command.js';
 import type { HeapGuard } from '../../datatypes/heap.js';
 import { OutOfMemoryError } from '../../datatypes/store/page-reserve.js';
 import { parseSafeInteger } from '../../protocol/bytes/numbers.js';
-import { internalErrorOf } from '../../protocol/misuse.js';
+import { internalErrorOf, isTooLongForText, TOO_LONG_FOR_TEXT } from '../../protocol/misuse.js';
 import { transactionRefused } from '../../protocol/refusals/commands.js';
 import {
   ARENA_FULL,
@@ -162,10 +162,11 @@ export class Executor implements CommandRunner {
       if (this.interceptor === null) this.execute(client, request, entry);
       else this.interceptor.execute(client, request, entry);
     } catch (error) {
-      this.context.unexpected('in a request', error);
+      const refusal = isTooLongForText(error) ? TOO_LONG_FOR_TEXT : INTERNAL_ERROR;
+      if (refusal === INTERNAL_ERROR) this.context.unexpected('in a request', error);
       const hasReply =
         client.stats.netOutputBytes !== sentBytes || reply.pendingBytes !== repliedBytes;
-      this.giveUp(client, request, entry, hasReply);
+      this.giveUp(client, request, entry, hasReply ? null : refusal);
     }
   }
 
@@ -584,6 +585,8 @@ export class Executor implements CommandRunner {
       return;
     }
     call.reply.truncate(replyStart);
+    if (isTooLongForText(error) && this.effects.dirty <= dirtyBefore)
+      return call.reply.error(TOO_LONG_FOR_TEXT);
     this.context.unexpected(`in command '${entry.fullName}'`, error);
     // The command may have changed data before the error, and such a change was not propagated.
     if (entry.mayReplicate) this.context.lifecycle.propagationFailed();
@@ -597,19 +600,19 @@ export class Executor implements CommandRunner {
     this.context.unexpected(`after command '${entry.fullName}'`, error);
   }
 
-  /** Ends a request that failed outside of its command. @param hasReply - Whether its client has a reply already. */
+  /** Ends a request that failed outside of its command. @param refusal - Null if its client has a reply already. */
   private giveUp(
     client: Client,
     request: Request,
     entry: CommandEntry | undefined,
-    hasReply: boolean,
+    refusal: Refusal | null,
   ): void {
     this.abandonTurn();
     if (client.closed) return;
-    if (!hasReply && !client.blocked && !client.paused) {
+    if (refusal !== null && !client.blocked && !client.paused) {
       const { reply } = this.clients;
       const start = reply.defer();
-      this.refuse(client, request, entry, INTERNAL_ERROR);
+      this.refuse(client, request, entry, refusal);
       if (client.options.replyMode !== ReplyMode.on) reply.rewind(start);
       this.endRequest(client, entry);
     }

@@ -7,7 +7,7 @@
 import Denque from 'denque';
 import type { Pause, Steps, Wait } from '../../api/module.js';
 import type { TimeLimit } from '../../modules/built-in.js';
-import { internalErrorOf } from '../../protocol/misuse.js';
+import { internalErrorOf, isTooLongForText } from '../../protocol/misuse.js';
 import { HEAP_FULL } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { type Clock, MAX_TIMER_MS, type Timer } from '../../runtime/clock.js';
@@ -174,7 +174,8 @@ export class Scheduler {
       work();
     } catch (thrown) {
       const refused = ownRefusal(thrown);
-      if (refused === null) this.context.unexpected(`in module '${this.name}'`, thrown);
+      if (refused === null && !isTooLongForText(thrown))
+        this.context.unexpected(`in module '${this.name}'`, thrown);
       this.fail(task, refused ?? internalErrorOf(thrown));
     }
   }

@@ -8,6 +8,7 @@
 import { Destination } from '../../persistence/propagation.js';
 import { MAX_DOUBLE, writeDouble } from '../../protocol/bytes/doubles.js';
 import { GrowingBytes } from '../../protocol/bytes/growing-bytes.js';
+import { isTooLongForText, TOO_LONG_FOR_TEXT } from '../../protocol/misuse.js';
 import { OUT_OF_MEMORY } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import {
@@ -110,7 +111,14 @@ export class ScriptCalls {
     if (this.failed) return errorTable(ReplyReader.errorOf(bytes, start, end));
     this.thread?.machine.allocate(ReplyReader.memoryOf(bytes, start, end));
     // Most writes are statements, which drop their results.
-    return this.thread?.frame.wanted === 0 ? undefined : this.reader.read(bytes, start);
+    if (this.thread?.frame.wanted === 0) return undefined;
+    try {
+      return this.reader.read(bytes, start);
+    } catch (error) {
+      if (!isTooLongForText(error)) throw error;
+      this.failed = true;
+      return errorTable(TOO_LONG_FOR_TEXT.message);
+    }
   };
 
   constructor(context: ServerContext, parts: ScriptCallsParts) {
