@@ -65,7 +65,6 @@ function makeEngine({ clock, network, plan }: EngineSetup, parts: EngineParts): 
     network: serverNetwork,
     commands: new CommandTable(plan.commands),
   });
-  engine.rdbSave.sharesFile = false;
   engine.context.peerClock.hasOutsidePeers = () => serverNetwork.hasOutsidePeers(engine);
   if (log.output === null) {
     engine.modules.onFault = (name, error) =>

@@ -4,7 +4,6 @@
  */
 
 import type { PlainData } from '../api/index.js';
-import { NONE } from '../datatypes/store/arena.js';
 import type { Server } from '../server/server.js';
 import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
@@ -14,15 +13,11 @@ import { needsOf, Snapshot } from './snapshot.js';
 export class InitialData {
   private readonly snapshots = new WeakMap<PlainData, Snapshot>();
 
-  /** @param hasFiles - Whether the server stores its data. Keys that it has loaded then keep their values. */
+  /** @param hasFiles - Whether the server stores its data. */
   store(server: Server, client: InternalClient, data: PlainData, hasFiles: boolean): void {
     const { keyspace } = server.context;
     // A restore begins with a flush, and rewrites files.
-    if (hasFiles || server.aof.state !== 'off' || !holdsNothing(server)) {
-      const hasLoaded = hasFiles && keyspace.size > 0;
-      const exists = (key: Buffer) => keyspace.databases[0]?.peek(key, 0, key.length) !== NONE;
-      return load(client, data, (key) => hasLoaded && exists(Buffer.from(key)));
-    }
+    if (hasFiles || server.aof.state !== 'off' || !holdsNothing(server)) return load(client, data);
     let snapshot = this.snapshots.get(data);
     if (snapshot === undefined) {
       load(client, data);
@@ -33,6 +28,15 @@ export class InitialData {
     // Also the first time, so that every test finds the same encodings, and the same order of keys.
     restoreQuietly(server, snapshot, { expiry: 'ttls' });
   }
+}
+
+/**
+ * Whether a server that has just started has found data, even if all of its keys were deleted. An AOF that never had a write
+ * does not count, because a startup that fails may leave one.
+ */
+export function hasStoredData({ aof, context, rdbSave }: Server): boolean {
+  const hasWrites = aof.totalBytes > aof.baseBytes || aof.files.manifest.baseSequence > 1;
+  return context.keyspace.size > 0 || hasWrites || context.disk.stat(rdbSave.path) !== null;
 }
 
 function holdsNothing(server: Server): boolean {

@@ -68,6 +68,8 @@ export class InternalClient extends ProcessTransport {
     }
     if (this.client.closed) {
       this.client = createInternalClient(this.server, this);
+      const { writeError } = this.server.aof.writer;
+      if (writeError !== null) throw new Error(`Cannot append a command to the AOF: ${writeError}`);
       const cause = this.server.context.lastUnexpected;
       throw new Error('Cannot run a command: the server failed', { cause });
     }

@@ -30,6 +30,7 @@ import type { RestSetup, WebPorts } from './web-ports.js';
 export interface LifetimeSetup extends EngineSetup, PortOptions {
   readonly onWarning?: ((message: string) => void) | undefined;
   readonly rest?: RestSetup | undefined;
+  readonly replicaOf?: object | undefined;
   readonly seed?: number | undefined;
 }
 
@@ -115,6 +116,7 @@ export class Lifetime {
     const { cluster, context, primaryLink } = run.engine;
     const { config } = context;
     const { sourceDir } = setup.plan;
+    run.storage.willFollow = setup.replicaOf !== undefined;
     for (const text of ignoredSettings(run.engine)) this.warn(text, true);
     if (hasFiles && cluster === null)
       checkLayout(config, sourceDir ?? config.path('dir'), null, (text) =>

@@ -37,7 +37,6 @@ import { ruleCommands, SeriesValue } from './series-value.js';
 const MAX_ARGUMENTS = 1000;
 
 type Command = readonly RequestArgument[];
-type KeyTest = (key: string) => boolean;
 
 /** The types that a server has, as TYPE names them. */
 interface Types {
@@ -92,11 +91,10 @@ const PENDING: Requirements<PendingEntry> = {
 /**
  * Replaces the values of these keys. Other keys stay as they are. If a value is invalid, no key changes.
  *
- * @param isKept - Whether a key keeps its current value.
  * @throws {TypeError} When a value is not one of those in plain-values.ts.
  */
-export function load(client: InternalClient, data: PlainData, isKept?: KeyTest): void {
-  for (const command of commandsFor(client, data, isKept)) {
+export function load(client: InternalClient, data: PlainData): void {
+  for (const command of commandsFor(client, data)) {
     const reply = client.runAll(command);
     // BF.INSERT tells of an item that does not fit in its array of results.
     if (Array.isArray(reply) && reply.at(-1) instanceof ReplyError) throw reply.at(-1);
@@ -108,11 +106,7 @@ export function checkData(server: Types, data: PlainData): void {
   commandsFor(server, data);
 }
 
-function commandsFor(
-  { typeNames }: Types,
-  data: PlainData,
-  isKept: KeyTest = () => false,
-): Command[] {
+function commandsFor({ typeNames }: Types, data: PlainData): Command[] {
   check('load data', 'the keys and their values', AN_OBJECT, data);
   const commands: Command[] = [];
   const moduleValues: [key: string, value: unknown][] = [];
@@ -128,12 +122,11 @@ function commandsFor(
     }
     if (type !== undefined) moduleValues.push([key, inner]);
     const creating = commandsOf(key, value);
-    if (isKept(key)) continue;
     // SET replaces a value of any type.
     if (!A_TEXT.fits(inner)) commands.push(['DEL', key]);
     for (const command of creating) commands.push(command);
   }
-  for (const command of ruleCommands(moduleValues, isKept)) commands.push(command);
+  for (const command of ruleCommands(moduleValues)) commands.push(command);
   return commands;
 }
 

@@ -3,21 +3,20 @@
  * write until the server closes. Most servers never write, and so work on a read-only file system too.
  */
 import { randomBytes } from 'node:crypto';
-import { constants, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import type { DiskFile, FileStats, OpenFlags } from '../persistence/disk.js';
-import { SystemDisk } from '../persistence/system-disk.js';
-import { isRunning } from '../runtime/probes.js';
+import { basename, dirname, join, resolve } from 'node:path';
+import type { DiskFile, DiskLock, FileStats, OpenFlags } from '../persistence/disk.js';
+import { copyFiles, SystemDisk } from '../persistence/system-disk.js';
+import { orElse } from '../runtime/probes.js';
 import { onExit } from '../runtime/process-end.js';
+import { forEachAbandoned } from '../server/persistence/stale-files.js';
 
-const NAME = /^valkey-ts-data-(\d+)-[0-9a-f]{16}$/;
+const NAME = /^valkey-ts-data-[0-9a-f]{24}$/;
+const NO_LOCK: DiskLock = { renew: () => true, release() {} };
 
 export class PrivateDisk extends SystemDisk {
-  readonly path = resolve(
-    tmpdir(),
-    `valkey-ts-data-${process.pid}-${randomBytes(8).toString('hex')}`,
-  );
+  readonly path = resolve(tmpdir(), `valkey-ts-data-${randomBytes(12).toString('hex')}`);
   /** Null while the directory does not exist. */
   private cancelRemovalAtExit: (() => void) | null = null;
 
@@ -28,22 +27,23 @@ export class PrivateDisk extends SystemDisk {
   /** Copies those of the files and directories that exist. @throws {Error} The system's error. */
   copyFrom(directory: string, names: readonly string[]): void {
     this.create();
-    for (const name of names.filter((one) => super.stat(join(directory, one)) !== null)) {
-      // A copied link would lead the server's writes back to the original.
-      const options = { dereference: true, mode: constants.COPYFILE_FICLONE, recursive: true };
-      cpSync(join(directory, name), join(this.path, name), options);
-    }
+    copyFiles(directory, this.path, names);
   }
 
-  /** A lock is taken by the identity of the directory. */
+  /** The lock of the directory covers its files. */
+  override lock(directory: string, name: string): DiskLock | null {
+    return directory === this.path ? NO_LOCK : super.lock(directory, name);
+  }
+
+  /** `makeFolders` asks before it creates the AOF's directory. */
   override stat(path: string): FileStats | null {
     if (path === this.path) this.create();
     return super.stat(path);
   }
 
-  override open(path: string, flags: OpenFlags, mode?: number): DiskFile {
+  override open(path: string, flags: OpenFlags): DiskFile {
     if (flags !== 'r') this.create();
-    return super.open(path, flags, mode);
+    return super.open(path, flags);
   }
 
   override async openAsync(path: string, flags: OpenFlags): Promise<DiskFile> {
@@ -57,25 +57,20 @@ export class PrivateDisk extends SystemDisk {
     this.cancelRemovalAtExit?.();
     this.cancelRemovalAtExit = null;
     removeDirectory(this.path);
+    this.unlockAll();
   };
 
   private create(): void {
     if (this.exists) return;
-    removeAbandoned(resolve(this.path, '..'));
-    mkdirSync(this.path, { mode: 0o700, recursive: true });
+    const parent = dirname(this.path);
+    mkdirSync(parent, { mode: 0o700, recursive: true });
+    // Test runners kill their workers, which then cannot clean up. The parent may forbid listing, and still be writable.
+    const remove = (name: string): void => removeDirectory(join(parent, name));
+    orElse(undefined, () => forEachAbandoned(this, parent, NAME, remove));
+    // Where no lock can be taken, nobody deletes the directory as abandoned either.
+    orElse(null, () => this.lock(parent, basename(this.path)));
+    mkdirSync(this.path, { mode: 0o700 });
     this.cancelRemovalAtExit = onExit(this.clear);
-  }
-}
-
-/** Test runners kill their workers, which then cannot clean up. */
-function removeAbandoned(parent: string): void {
-  try {
-    for (const name of readdirSync(parent)) {
-      const pid = NAME.exec(name)?.[1];
-      if (pid !== undefined && !isRunning(Number(pid))) removeDirectory(join(parent, name));
-    }
-  } catch {
-    // A temporary directory may forbid listing, and still be writable.
   }
 }
 

@@ -140,10 +140,9 @@ function checkSeries(action: string, { options, samples }: SeriesValue): void {
     checkOptions(action, rule, RULE, ['aggregator', 'bucketMs']);
 }
 
-/** The commands that make the rules among these values, once all are loaded. A series that `isKept` gets none. */
+/** The commands that make the rules among these values, once all are loaded. */
 export function* ruleCommands(
   values: readonly (readonly [key: string, value: unknown])[],
-  isKept: (key: string) => boolean,
 ): Generator<RequestArgument[]> {
   const all = values.flatMap(([key, value]) =>
     value instanceof SeriesValue
@@ -158,11 +157,10 @@ export function* ruleCommands(
           `Cannot load key ${key}: its destination ${destination} must be a series of the same data, in no other rule`,
         );
       }
-      if (isKept(key) || isKept(destination)) continue;
       yield ['TS.CREATERULE', key, destination, 'AGGREGATION', aggregator, bucketMs, alignMs];
     }
     // Writing a sample again makes the rules read its bucket.
-    if (rules.length > 0 && last !== undefined && !isKept(key))
+    if (rules.length > 0 && last !== undefined)
       yield ['TS.ADD', key, ...wordsOf(last), 'ON_DUPLICATE', 'FIRST'];
   }
 }

@@ -2,14 +2,15 @@
 
 import type { ValkeyErrorCode } from '../api/index.js';
 import { StartRefused } from '../runtime/failures.js';
-import { onExit, onFatalSignal } from '../runtime/process-end.js';
+import { onFatalSignal } from '../runtime/fatal-signals.js';
+import { onExit } from '../runtime/process-end.js';
 import { fileErrorText } from '../runtime/strerror.js';
 import { startThreadPool } from '../runtime/thread-pool.js';
 import { codeOf } from '../runtime/thrown.js';
 import { persists } from '../server/config/config.js';
 import { LoadFailure } from '../server/persistence/loading.js';
 import type { Server } from '../server/server.js';
-import { checkDataFiles } from '../server/startup/data-files.js';
+import { checkDataFiles, claimDataFiles } from '../server/startup/data-files.js';
 import { checkStoredLayout } from '../server/startup/stored-data.js';
 import type { Warnings } from './warnings.js';
 
@@ -20,7 +21,10 @@ export class Storage {
   private readonly warnings: Warnings;
   /** A server that has not loaded its files must not replace them with a final save. */
   private isOwner = false;
-  private cancelSavesAtExit: (() => void)[] = [];
+  private cancelSaveAtExit: (() => void) | null = null;
+  private cancelSaveAtSignal: (() => void) | null = null;
+  /** Set if the option `replicaOf` is going to make the server a replica. */
+  willFollow = false;
   /** Whether it was the owner until a restart stopped it. */
   private awaitsRestart = false;
   /** Whether `saveAndStop` has begun the shutdown that is in progress. */
@@ -39,8 +43,9 @@ export class Storage {
     const { warnings } = this;
     const logged = warnings.collect();
     try {
-      this.lock();
-      if (isFirst && !this.engine.context.config.isPrivate) checkDataFiles(this.engine);
+      this.claim(
+        isFirst && !this.engine.context.config.isPrivate ? checkDataFiles : claimDataFiles,
+      );
       await this.engine.lifecycle.startFromDisk();
     } catch (cause) {
       throw startFailure(cause, logged().join(' '));
@@ -51,20 +56,17 @@ export class Storage {
   /** Starts the server without loading. If it has an AOF, the caller must rewrite that. @throws {Error} As `load`. */
   startEmpty(): void {
     try {
-      this.lock();
+      this.claim(claimDataFiles);
       this.engine.lifecycle.start();
     } catch (cause) {
       throw startFailure(cause, this.warnings.last);
     }
   }
 
-  /** A server without save points or an AOF only reads its files, until a client saves. */
-  private lock(): void {
-    const { aof, context, rdbSave } = this.engine;
-    if (!persists(context.config.values)) return;
-    startThreadPool();
-    if (context.config.values.appendonly) aof.findFiles();
-    if (!context.config.isPrivate) rdbSave.claim();
+  private claim(claimFiles: typeof claimDataFiles): void {
+    const { cluster, context } = this.engine;
+    if (persists(context.config.values)) startThreadPool();
+    claimFiles(this.engine, cluster === null && (context.isReplica || this.willFollow));
   }
 
   /** Before a restart: writes an AOF that awaits its rewrite, because the server may be closed before it returns. */
@@ -79,10 +81,25 @@ export class Storage {
   own(): void {
     if (this.engine.clients.isClosed) return;
     this.isOwner = true;
-    const { isPrivate, values } = this.engine.context.config;
-    if (isPrivate) return;
-    const ends = persists(values) ? [onExit, onFatalSignal] : [onExit];
-    this.cancelSavesAtExit = ends.map((on) => on(this.saveAtExit));
+    const { config, cron } = this.engine.context;
+    if (config.isPrivate) return;
+    this.cancelSaveAtExit = onExit(this.atExit);
+    this.watchSignals();
+    cron.every('signals', () => this.watchSignals());
+  }
+
+  /** A listener postpones a signal until the event loop runs. A server whose AOF has all data needs none. */
+  private watchSignals(): void {
+    const { aof, context } = this.engine;
+    const { appendonly, save } = context.config.values;
+    // Without one, process 1 of a container would ignore the signal, and be killed later.
+    const isWanted = save.length > 0 || (appendonly && (!aof.isComplete || process.pid === 1));
+    if (this.isOwner && isWanted) {
+      this.cancelSaveAtSignal ??= onFatalSignal(this.atExit);
+    } else {
+      this.cancelSaveAtSignal?.();
+      this.cancelSaveAtSignal = null;
+    }
   }
 
   /** Call it when the server has stopped. */
@@ -91,7 +108,8 @@ export class Storage {
     if (!this.isOwner) return;
     this.awaitsRestart = isRestart;
     this.isOwner = false;
-    for (const cancel of this.cancelSavesAtExit.splice(0)) cancel();
+    this.cancelSaveAtExit?.();
+    this.watchSignals();
   }
 
   /** The server is closed. If a restart has stopped this engine, no other has its data. @throws {Error} */
@@ -100,7 +118,7 @@ export class Storage {
     const isWanted = saves && this.awaitsRestart && context.config.values.save.length > 0;
     this.awaitsRestart = false;
     if (!isWanted || !context.dataset.isSavable) return;
-    const isSaved = rdbSave.save();
+    const isSaved = !rdbSave.ownership.isSavedAtEnd() || rdbSave.save();
     // That releases the lock of the file again.
     rdbSave.stop();
     if (isSaved) return;
@@ -108,7 +126,12 @@ export class Storage {
     throw failure('ERR_VALKEY_SAVE', message, rdbSave.lastFailure);
   }
 
-  private readonly saveAtExit = (): void => {
+  private readonly atExit = (): void => {
+    this.saveAtExit();
+    this.engine.context.disk.unlockAll();
+  };
+
+  private saveAtExit(): void {
     const { aof, context, rdbSave } = this.engine;
     const { config, dataset, effects } = context;
     if (!dataset.isSavable || !this.mustSave) return;
@@ -119,12 +142,13 @@ export class Storage {
     const logged = this.warnings.collect();
     aof.rewrite.abort();
     dataset.abortJob();
-    const needsRdb = config.values.save.length > 0 && effects.dirty > 0;
+    const needsRdb =
+      config.values.save.length > 0 && effects.dirty > 0 && rdbSave.ownership.isSavedAtEnd();
     const results = [aof.beforeShutdown(new Set()), !needsRdb || rdbSave.save()];
     const reason = logged().join(' ');
     if (results.includes(false))
       process.stderr.write(`valkey-ts: Cannot save the data at exit: ${reason}\n`);
-  };
+  }
 
   /** Whether `close` has to save. */
   get mustSave(): boolean {

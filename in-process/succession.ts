@@ -25,6 +25,7 @@ export function factsOf(previous: Server, startup: Config): RestartFacts {
 export function inheritRole(next: Server, previous: Server, kept: KeptData): void {
   const hasSameData = kept === 'all' && previous.context.dataset.hasAllData;
   next.missingData.inherit(previous.missingData, hasSameData);
+  if (hasSameData) next.rdbSave.ownership.claim.inherit(previous.rdbSave.ownership.claim);
   const { downSinceMs } = previous.primaryLink.handshake;
   if (hasSameData && downSinceMs >= 0)
     next.primaryLink.handshake.downSinceMs = downSinceMs + previous.context.peerClock.omittedMs;

@@ -56,7 +56,7 @@ import { withData } from './direct-access.js';
 import { dump } from './dump.js';
 import type { EngineRun } from './engine-run.js';
 import type { Faults } from './faults.js';
-import { InitialData } from './initial-data.js';
+import { hasStoredData, InitialData } from './initial-data.js';
 import { Interception } from './interception.js';
 import { Lifetime, type LifetimeSetup } from './lifetime.js';
 import { load } from './load.js';
@@ -92,6 +92,8 @@ export class ValkeyServer<C extends Clock = Clock> implements Api.ValkeyServer<C
   readonly lifetime: Lifetime;
   /** Null until it is first used. */
   installed: Interception | null = null;
+  /** Whether its first startup has found data, in place of the `data` option. */
+  hadStoredData = false;
   private readonly initialData = new InitialData();
   private readonly customCommands: [CommandDefinition, CommandFunction][] = [];
 
@@ -146,7 +148,8 @@ export class ValkeyServer<C extends Clock = Clock> implements Api.ValkeyServer<C
     try {
       this.listenAt(...[addresses].flat());
       await this.lifetime.begin(() => {
-        this.loadInitial(data);
+        this.hadStoredData = this.lifetime.hasFiles && hasStoredData(this.engine);
+        if (!this.hadStoredData) this.loadInitial(data);
         if (recordCommands) this.commands.clear();
       });
       if (replicaOf === undefined) return;
@@ -160,7 +163,7 @@ export class ValkeyServer<C extends Clock = Clock> implements Api.ValkeyServer<C
     }
   }
 
-  /** Stores the `data` option, except for keys that were loaded from files. */
+  /** Stores the `data` option. */
   loadInitial(data: PlainData | undefined): void {
     if (data === undefined) return;
     this.initialData.store(this.engine, this.run.internalClient, data, this.lifetime.hasFiles);

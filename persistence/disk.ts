@@ -64,6 +64,16 @@ export interface DiskFile {
   closeAsync(): Promise<void>;
 }
 
+export interface DiskLock {
+  /**
+   * Returns whether the lock is still held. Somebody may have deleted its file. By the rules of POSIX, a process also loses it
+   * by reading that file, as a program may do for a backup. This call then takes it again, if it is still free.
+   */
+  renew(): boolean;
+  /** A second call does nothing. */
+  release(): void;
+}
+
 export interface Disk {
   /** Follows symbolic links. Null if the file is missing. */
   stat(path: string): FileStats | null;
@@ -75,8 +85,8 @@ export interface Disk {
   isSpecial(path: string): boolean;
   /** Throws unless this process may write the file. */
   checkWritable(path: string): void;
-  /** @param mode - For a new file. */
-  open(path: string, flags: OpenFlags, mode?: number): DiskFile;
+  /** Only its owner may read a new file. One with a temporary name is locked until it is renamed or deleted. */
+  open(path: string, flags: OpenFlags): DiskFile;
   openAsync(path: string, flags: OpenFlags): Promise<DiskFile>;
   rename(from: string, to: string): void;
   renameAsync(from: string, to: string): Promise<void>;
@@ -98,14 +108,27 @@ export interface Disk {
   syncFolderAsync(path: string): Promise<void>;
   /** Syncs a file that another process has written, without permission to write it. Does nothing on Windows. */
   syncFile(path: string): void;
+  /** Locks a name in a directory against all processes, this one included. Null if somebody holds that lock. */
+  lock(directory: string, name: string): DiskLock | null;
+  /** Releases all locks. Call it before the process exits, which would leave their files behind. */
+  unlockAll(): void;
 }
 
 /** Files of unknown size are read in pieces of this size. */
 const PIECE_BYTES = 64 * 1024;
 
+/** Matches the names of `newTemporaryName`. Valkey's have no random part. */
+export const TEMPORARY_NAME = /^temp-[a-z-]*\d+\.[0-9a-f]{8}\.\w+$/;
+
 /** A name for a file that will replace another. It is unique even among servers of the same process. */
 export function newTemporaryName(kind: string, ending: string): string {
   return `temp-${kind}${process.pid}.${randomBytes(4).toString('hex')}.${ending}`;
+}
+
+/** Gives a new file the owner and the permissions of the one that it is going to replace, if that exists. */
+export function inheritAccess(disk: Disk, file: DiskFile, replaced: string | undefined): void {
+  const stats = replaced === undefined ? null : disk.stat(replaced);
+  if (stats?.isFile) file.copyAccess(stats);
 }
 
 /** Writes all of `bytes`, in as many calls as needed. */

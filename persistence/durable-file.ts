@@ -11,6 +11,7 @@ import {
   type Disk,
   type DiskFile,
   FULL_BYTES,
+  inheritAccess,
   withFileAsync,
   writeWhole,
 } from './disk.js';
@@ -42,6 +43,8 @@ export interface FileOptions {
   readonly disk: Disk;
   /** Path of the file until it is complete. It is never used again. */
   readonly temporaryPath: string;
+  /** The file whose permissions it gets. */
+  readonly replaces?: string | undefined;
   /** `rdb-save-incremental-fsync`: sync while writing rather than only at the end. */
   readonly syncsInPieces: boolean;
 }
@@ -120,8 +123,9 @@ export class BlockingFile implements SnapshotSink {
 
   /** Completes the file and gives it its final name. @throws {FileFailure} */
   commit(path: string): void {
-    const { disk, temporaryPath } = this.options;
+    const { disk, replaces, temporaryPath } = this.options;
     attempt('write', () => {
+      inheritAccess(disk, this.file, replaces);
       this.file.sync();
       this.file.close();
     });
@@ -218,13 +222,14 @@ export class BackgroundFile implements SnapshotTarget {
 
   /** Writes the queue until the file is complete or discarded. */
   private async writeAll(): Promise<void> {
-    const { disk, temporaryPath } = this.options;
+    const { disk, replaces, temporaryPath } = this.options;
     let step: FileStep = 'open';
     try {
       await withFileAsync(disk, temporaryPath, 'w', (file) => {
         step = 'write';
         // Opening may have created the file after `discard` removed it.
         if (this.isDiscarded) disk.discard(temporaryPath);
+        inheritAccess(disk, file, replaces);
         return this.writeQueue(file);
       });
     } catch (error) {

@@ -31,7 +31,7 @@ export class FileReplacement {
         throw new Error(NOT_A_REGULAR_FILE);
       if (before) this.target = disk.realPath(path);
       const name = join(dirname(this.target), newTemporaryName('', 'tmp'));
-      this.temporary = { path: name, file: disk.open(name, 'wx', before ? 0o600 : 0o644) };
+      this.temporary = { path: name, file: disk.open(name, 'wx') };
       if (before) this.temporary.file.copyAccess(before);
     });
   }

@@ -111,7 +111,7 @@ export class SnapshotOverflow {
       for (const piece of inMemory) {
         if (inMemory.size <= maxPages) return;
         this.path ??= room.newPath();
-        this.writer ??= room.disk.open(this.path, 'wx', 0o600);
+        this.writer ??= room.disk.open(this.path, 'wx');
         this.reader ??= room.disk.open(this.path, 'r');
         writeWhole(this.writer, (piece.page as Buffer).subarray(0, piece.end));
         piece.position = this.fileBytes;

@@ -1,22 +1,28 @@
 /** The operating system's disk. */
 import fs from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { blockThread } from '../runtime/event-loop.js';
+import { orElse } from '../runtime/probes.js';
 import { onExit } from '../runtime/process-end.js';
 import { codeOf } from '../runtime/thrown.js';
 import {
   type Disk,
   type DiskFile,
   type DiskFolder,
+  type DiskLock,
   type FileStats,
   type OpenFlags,
   removeQuietly,
+  TEMPORARY_NAME,
   unlessMissing,
 } from './disk.js';
 import { isSpecialFile } from './special-file.js';
+import { takeLock } from './system-lock.js';
 
 /** Node refuses to write 2 GiB at once, and Linux writes a little less than that. */
 const MAX_BYTES_AT_ONCE = 2 ** 30;
+const OWNER_ONLY = 0o600;
 /** Further files that cannot be deleted are left to the next startup. */
 const MAX_UNDELETED = 100;
 /** How long an exit waits for another thread to create an unwanted file. It cannot see whether that has failed. */
@@ -36,6 +42,10 @@ export class SystemDisk implements Disk {
   private readonly undeleted = new Set<string>();
   /** Files that another thread is creating. One is `unwanted` if `remove` came before it existed. */
   private readonly creating = new Map<string, 'wanted' | 'unwanted'>();
+  /** A lock that is garbage collected would be released. */
+  private readonly locks = new Set<DiskLock>();
+  /** By the path of a temporary file. */
+  private readonly temporaryLocks = new Map<string, DiskLock>();
 
   constructor(platform: NodeJS.Platform = process.platform) {
     this.isWindows = platform === 'win32';
@@ -73,21 +83,53 @@ export class SystemDisk implements Disk {
     fs.accessSync(path, fs.constants.W_OK);
   }
 
-  open(path: string, flags: OpenFlags, mode?: number): DiskFile {
-    if (flags.startsWith('w')) this.discardAgain();
-    return this.fileOf(fs.openSync(path, this.systemFlags(flags), mode), path, flags);
+  open(path: string, flags: OpenFlags): DiskFile {
+    if (flags.startsWith('w')) this.beforeCreating(path);
+    try {
+      return this.fileOf(fs.openSync(path, this.systemFlags(flags), OWNER_ONLY), path, flags);
+    } catch (error) {
+      if (flags.startsWith('w')) this.unlockTemporary(path);
+      throw error;
+    }
   }
 
   async openAsync(path: string, flags: OpenFlags): Promise<DiskFile> {
-    if (flags.startsWith('w')) this.discardAgain();
+    if (flags.startsWith('w')) this.beforeCreating(path);
     this.creating.set(path, 'wanted');
     const cancel = onExit(() => this.removeUnwanted(path));
     try {
-      return this.fileOf(await promisify(fs.open)(path, this.systemFlags(flags)), path, flags);
+      const descriptor = await promisify(fs.open)(path, this.systemFlags(flags), OWNER_ONLY);
+      return this.fileOf(descriptor, path, flags);
     } finally {
       cancel();
       this.creating.delete(path);
     }
+  }
+
+  private beforeCreating(path: string): void {
+    this.discardAgain();
+    if (!TEMPORARY_NAME.test(basename(path))) return;
+    // Where no lock can be taken, nobody deletes the file as abandoned either.
+    const lock = orElse(null, () => this.lock(dirname(path), basename(path)));
+    if (lock !== null) this.temporaryLocks.set(path, lock);
+  }
+
+  private unlockTemporary(path: string): void {
+    this.temporaryLocks.get(path)?.release();
+    this.temporaryLocks.delete(path);
+  }
+
+  lock(directory: string, name: string): DiskLock | null {
+    const lock = takeLock(directory, name);
+    if (lock === null) return null;
+    this.locks.add(lock);
+    return { renew: lock.renew, release: () => void (this.locks.delete(lock) && lock.release()) };
+  }
+
+  unlockAll(): void {
+    for (const lock of this.locks) lock.release();
+    this.locks.clear();
+    this.temporaryLocks.clear();
   }
 
   /** Node's threads finish their calls at exit, but the caller of `openAsync` no longer gets to delete the file. */
@@ -113,10 +155,12 @@ export class SystemDisk implements Disk {
 
   rename(from: string, to: string): void {
     fs.renameSync(from, to);
+    this.unlockTemporary(from);
   }
 
-  renameAsync(from: string, to: string): Promise<void> {
-    return promisify(fs.rename)(from, to);
+  async renameAsync(from: string, to: string): Promise<void> {
+    await promisify(fs.rename)(from, to);
+    this.unlockTemporary(from);
   }
 
   remove(path: string): void {
@@ -128,6 +172,7 @@ export class SystemDisk implements Disk {
       this.creating.delete(path);
     } finally {
       if (descriptor !== null) fs.close(descriptor, () => {});
+      this.unlockTemporary(path);
     }
   }
 
@@ -193,6 +238,15 @@ export class SystemDisk implements Disk {
 
   syncFile(path: string): void {
     this.syncFolder(path);
+  }
+}
+
+/** Copies those of the files and directories that exist. @throws {Error} The system's error. */
+export function copyFiles(from: string, to: string, names: readonly string[]): void {
+  for (const name of names.filter((one) => unlessMissing(() => fs.statSync(join(from, one))))) {
+    // A copied link would lead the server's writes back to the original.
+    const options = { dereference: true, mode: fs.constants.COPYFILE_FICLONE, recursive: true };
+    fs.cpSync(join(from, name), join(to, name), { ...options, preserveTimestamps: true });
   }
 }
 

@@ -26,6 +26,9 @@ export type RunEvent =
   | ({ readonly kind: 'rejected' } & CountedRejection)
   | { readonly kind: 'connect-failed' | 'connect-recovered'; readonly address: string };
 
+/** Where the scripts of `--programs` are. It exists only with that option. */
+export const programsDirectory = (run: string): string => join(run, 'programs');
+
 /** Stores the variables that `exec` has set, for processes that do not inherit them. */
 export function writeVariables(run: string, variables: NodeJS.ProcessEnv): void {
   writeFileSync(join(run, VARIABLES_FILE), JSON.stringify(variables));

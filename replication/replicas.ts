@@ -142,6 +142,8 @@ export interface ReplicasHost {
   readonly isReplica: boolean;
   /** The older RDB version has no TTLs of hash fields. */
   readonly hasExpiringFields: boolean;
+  /** Returns false if the RDB file is another server's. */
+  claimRdbFile(): boolean;
   /** Starts a snapshot for these replicas. If it cannot begin now, they are left waiting. */
   startBgsave(replicas: readonly Replica[], target: RdbTarget, contents: RdbContents): void;
   /** Attaches a replica to the running BGSAVE to disk, which began at `offset`. */
@@ -358,7 +360,8 @@ export class Replicas {
     const able = waiting.filter(({ replconf }) => replconf.capaEof);
     // The file on disk is never filtered, and never has the older RDB version.
     const isForFile = contents.version === ALL_CONTENTS.version && contents.parts === 'all';
-    if (isForFile && (!replDisklessSync || able.length < waiting.length)) {
+    const needsFile = able.length < waiting.length;
+    if (isForFile && (needsFile || (!replDisklessSync && this.host.claimRdbFile()))) {
       this.host.startBgsave(waiting, 'disk', contents);
       return;
     }

@@ -1,6 +1,5 @@
 /** Questions to the operating system, whose failure is an answer too. */
 import fs from 'node:fs';
-import { codeOf } from './thrown.js';
 
 /** A test's spies must not see these calls. */
 const { existsSync } = fs;
@@ -16,11 +15,3 @@ export function orElse<T>(fallback: T, ask: () => T): T {
 
 /** Under Node's permission model, `existsSync` can throw. */
 export const isThere = (path: string): boolean => orElse(false, () => existsSync(path));
-
-export function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return codeOf(error) !== 'ESRCH';
-  }
-}

@@ -6,6 +6,7 @@ import { openSlotsText, readOpenSlots } from '../cluster/format/open-slots.js';
 import type { FileMetadata, ImportedSlots } from '../persistence/rdb-encoder.js';
 import type { OverflowRoom } from '../persistence/snapshot-overflow.js';
 import { StartRefused } from '../runtime/failures.js';
+import { fileErrorText } from '../runtime/strerror.js';
 import type {
   DatasetExtras,
   Lifecycle,
@@ -14,6 +15,8 @@ import type {
 } from './context/lifecycle.js';
 import { removeStaleFiles } from './persistence/stale-files.js';
 import type { Server } from './server.js';
+
+const LOCK_PERIOD_MS = 1000;
 
 /** The program around a server. A server inside another program has none. */
 export interface ServerProcess {
@@ -24,6 +27,8 @@ export interface ServerProcess {
 export class ServerLifecycle implements Lifecycle {
   private readonly server: Server;
   private readonly process: ServerProcess | undefined;
+  /** Whether it has started as a replica without an AOF. One in its directory may be its primary's. */
+  private ignoresAof = false;
 
   constructor(server: Server, process: ServerProcess | undefined) {
     this.server = server;
@@ -37,9 +42,11 @@ export class ServerLifecycle implements Lifecycle {
    * @throws {StartRefused} When another file cannot be read, or the AOF cannot be written.
    */
   async startFromDisk(): Promise<void> {
-    const { aof, context, keyspaceHooks, loading, missingData, primaryLink } = this.server;
+    const { aof, context, keyspaceHooks, loading, missingData, primaryLink, rdbSave } = this.server;
+    rdbSave.ownership.claim.noteRead();
     // Before the AOF, whose repair is the first change: a startup that cannot read a file changes none.
     const { appendonly } = context.config.values;
+    this.ignoresAof = context.isReplica && !appendonly;
     if (appendonly) missingData.readMarker();
     if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
     // After the RDB file, so that an unreadable directory gets Valkey's message.
@@ -58,7 +65,20 @@ export class ServerLifecycle implements Lifecycle {
     const invalid = this.server.rules.invalidSetting();
     if (invalid !== undefined) throw new StartRefused(`Invalid disabled-commands: ${invalid}`);
     context.dataset.started();
+    context.cron.every('file locks', () => this.keepLocks(), LOCK_PERIOD_MS);
     aof.start();
+  }
+
+  /** See `DiskLock.renew`. A loss is reported once. The next save or rewrite tries again. */
+  private keepLocks(): void {
+    const { aof, context, rdbSave } = this.server;
+    for (const claim of [rdbSave.ownership.claim, aof.files.claim]) {
+      try {
+        if (claim.isHeld) claim.take();
+      } catch (error) {
+        context.log.warning(`The lock on a data file is lost: ${fileErrorText(error)}`);
+      }
+    }
   }
 
   afterExecutionUnit(): void {
@@ -149,9 +169,11 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   datasetStored(kind: 'aof' | 'rdb'): void {
-    const { aof, missingData } = this.server;
+    const { aof, context, missingData } = this.server;
     missingData.stored(kind);
-    if (kind === 'aof' || aof.state === 'off') aof.files.markOutdated(kind === 'rdb');
+    const isBehind =
+      aof.state === 'off' && !aof.isCurrent && !(this.ignoresAof && context.isReplica);
+    if (kind === 'aof' || isBehind) aof.files.markOutdated(kind === 'rdb');
   }
 
   /** Replicas that wait for a full sync go before scheduled saves. */
@@ -248,7 +270,7 @@ export class ServerLifecycle implements Lifecycle {
   beforeExit(): void {
     const { aof, ioThreads, listener, rdbSave, replication, sentinel } = this.server;
     aof.writePosition();
-    // A large process takes long to end. The next server at this port must not find the file locked, and choose another.
+    // A large process takes long to end. The next server at this port must not find the file locked.
     rdbSave.stop();
     // The process ends before this iteration of the event loop does.
     replication.feedAll();

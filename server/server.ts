@@ -9,8 +9,10 @@
 import type { KeyWait } from '../datatypes/command/call.js';
 import type { Refusal } from '../protocol/refusals/refusal.js';
 import type { ReplyWriter } from '../protocol/reply.js';
+import { versionNumber } from '../protocol/versions.js';
 import { loopIterations } from '../runtime/event-loop.js';
 import type { Crash } from '../runtime/failures.js';
+import { VERSION } from '../runtime/version.js';
 import { Acl } from './acl/acl.js';
 import { Tracking } from './client-tracking/tracking.js';
 import { Accounts } from './clients/accounts.js';
@@ -103,7 +105,11 @@ export class ServerCall extends ClientCall {
   }
 
   override get originVersion(): number {
-    return this.mustObey ? this.server.loading.valkeyVersion : super.originVersion;
+    if (!this.mustObey) return super.originVersion;
+    const { context, loading } = this.server;
+    // An AOF with our version may be from valkey-ts 1.0.0, which appended requests that it had run with the fixes.
+    const mayBeOwn = context.dataset.isLoading && loading.valkeyVersion === versionNumber(VERSION);
+    return mayBeOwn ? super.originVersion : loading.valkeyVersion;
   }
 
   override resultVaries(): void {

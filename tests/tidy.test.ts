@@ -423,6 +423,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'redirect/runners/jest.ts',
     'redirect/runners/node-test.ts',
     'redirect/runners/vitest.ts',
+    'runtime/fatal-signals.ts',
     'runtime/heap.ts',
     'scripting/compiler/compiled-chunks.ts',
     'testkit/containers/instance.ts',
@@ -455,10 +456,10 @@ const FILE_USERS = {
   'the implementation of Disk': [
     'persistence/special-file.ts',
     'persistence/system-disk.ts',
+    'persistence/system-lock.ts',
     'in-process/private-disk.ts',
   ],
-  'the operating system: /proc, /etc, sockets and locks': [
-    'persistence/file-lock.ts',
+  'the operating system: /proc, /etc and sockets': [
     'runtime/probes.ts',
     'runtime/process-limits.ts',
     'protocol/client-arguments.ts',

@@ -1,10 +1,12 @@
 /** Checks the files of an AOF in order, and finds where a repair must cut them. */
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
+import { AofDirectory } from '../../persistence/aof/directory.js';
 import type { AofManifest } from '../../persistence/aof/manifest.js';
 import { AofRead } from '../../persistence/aof/reader.js';
 import { type Disk, readHead } from '../../persistence/disk.js';
-import { FileLock } from '../../persistence/file-lock.js';
+import { isLocked } from '../../persistence/system-lock.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
+import { orElse } from '../../runtime/probes.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import { changedLineEnds } from '../../server/persistence/aof-messages.js';
 import { type AofReplay, type FileEnd, hasRdbPart } from '../../server/persistence/aof-replay.js';
@@ -33,11 +35,10 @@ export async function checkAof(
   repair: Repair | null,
 ): Promise<void> {
   const { disk } = checker.server.context;
-  const lock = new FileLock(disk);
   try {
     const isManifest = path.endsWith('.manifest') || `${readHead(disk, path, 5)}` === 'file ';
     print(`Start checking ${isManifest ? 'Multi Part' : 'Old-Style'} AOF`);
-    if (repair !== null) lockFiles(lock, path);
+    if (repair !== null) lockFiles(disk, path);
     const rebuilt = isManifest && repair?.kind === 'fix' ? rebuildManifest(disk, path) : null;
     const files = isManifest
       ? filesOf(rebuilt ?? readManifest(disk, path), path)
@@ -50,7 +51,7 @@ export async function checkAof(
     if (error instanceof CheckFailure) throw error;
     throw new CheckFailure(`Cannot check ${path}: ${systemErrorText(error)}`, FIX_OR_RESTORE);
   } finally {
-    lock.release();
+    disk.unlockAll();
   }
 }
 
@@ -62,14 +63,18 @@ function filesOf({ base, files }: AofManifest, manifestPath: string): CheckedFil
 }
 
 /** Takes the lock that a server holds on these files. */
-function lockFiles(lock: FileLock, path: string): void {
-  const folder = dirname(path);
-  const files = `${basename(folder)}/${basename(path).replace(SUFFIX, '')}`;
-  if (!lock.take(dirname(folder), byteString(files)))
-    throw new CheckFailure(
-      `Cannot repair ${path}: a server uses it`,
-      'Stop that server, and repeat the repair.',
-    );
+function lockFiles(disk: Disk, path: string): void {
+  const [folder, prefix] = [dirname(resolve(path)), basename(path).replace(SUFFIX, '')];
+  const directory = dirname(folder);
+  const names = { directory, folder: byteString(basename(folder)), prefix: byteString(prefix) };
+  const { lockName } = new AofDirectory(disk, names);
+  // A backup may be in a directory whose parent is not writable.
+  const isFree = orElse(undefined, () => disk.lock(directory, lockName) !== null);
+  if (isFree ?? !isLocked(directory, lockName)) return;
+  throw new CheckFailure(
+    `Cannot repair ${path}: a server uses it`,
+    'Stop that server, and repeat the repair.',
+  );
 }
 
 /** Cutting one file alone would leave a gap before the writes in the next. */

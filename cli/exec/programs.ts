@@ -2,6 +2,7 @@
 import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { isInArchive } from '../../redirect/node-options.js';
+import { programsDirectory } from '../../redirect/run-directory.js';
 import { IS_EXECUTABLE, NAME_OPTION, ownPath } from '../../runtime/own-files.js';
 import { shellQuoted } from './node-wrapper.js';
 
@@ -21,7 +22,7 @@ const DEFAULT_PATH = '/usr/bin:/bin';
  * @returns A warning if the scripts cannot be run.
  */
 export function addPrograms(env: NodeJS.ProcessEnv, run: string, flag: string): string | undefined {
-  const directory = join(run, 'programs');
+  const directory = programsDirectory(run);
   const main = ownPath('main.js');
   const options = isInArchive(main) ? (env.NODE_OPTIONS as string) : flag;
   const start = [

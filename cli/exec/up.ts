@@ -5,7 +5,6 @@ import { byteString } from '../../protocol/bytes/bytes.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
-import { orElse } from '../../runtime/probes.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import { settingsFor } from '../../server/config/given-settings.js';
 import {
@@ -44,7 +43,6 @@ export function announce(running: readonly RunningServer[], { config }: ExecArgu
   const [first] = running as [RunningServer];
   const addresses = [plainAddressOf(first), ...running.flatMap(({ sockets }) => sockets)];
   recordUp(directory, { pid: process.pid, addresses });
-  process.once('exit', () => orElse(undefined, () => recordUp(directory, null)));
   running.forEach(describe);
   tell(`the data is kept in ${config.path('dir')}`);
 }

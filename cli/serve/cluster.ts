@@ -1,6 +1,6 @@
 /** The program's server as a node of its cluster: before and after its data is loaded. */
 import { basename, dirname } from 'node:path';
-import { FileLock } from '../../persistence/file-lock.js';
+import type { DiskLock } from '../../persistence/disk.js';
 import { StartRefused } from '../../runtime/failures.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import type { ServerCluster } from '../../server/cluster/cluster.js';
@@ -11,16 +11,6 @@ import { knownBindAddresses, maySkip } from '../../server/network/bind-addresses
 import type { Listener } from '../../server/network/listener.js';
 
 const HIGHEST_PORT = 65_535;
-
-/**
- * Reads `nodes.conf`, and keeps other servers from using it.
- *
- * @throws {StartRefused} When the file is damaged, or another server uses it.
- */
-export function loadCluster(context: ServerContext, cluster: ServerCluster): void {
-  lockNodesFile(context);
-  cluster.load();
-}
 
 /**
  * Begins as a node, and listens for others at the addresses of the setting `bind`.
@@ -62,19 +52,19 @@ export function startCluster(
   }
 }
 
-function lockNodesFile({ config: { values }, disk, log, shutdown }: ServerContext): void {
+/** Keeps other servers from using `nodes.conf`. @throws {StartRefused} When one already does. */
+export function lockNodesFile({ config: { values }, disk, log, shutdown }: ServerContext): void {
   const name = values.clusterConfigFile;
   const path = filePath(values, name);
-  const lock = new FileLock(disk);
-  let isTaken: boolean;
+  let lock: DiskLock | null;
   try {
-    isTaken = lock.take(dirname(path), basename(path));
+    lock = disk.lock(dirname(path), basename(path));
   } catch (error) {
     throw new StartRefused(`Could not lock ${name}: ${systemErrorText(error)}`);
   }
-  if (!isTaken) {
+  if (lock === null) {
     log.warning(`Could not lock ${name}: another server uses the same cluster configuration file`);
     throw new StartRefused(`Each node needs a file of its own: set cluster-config-file or dir`);
   }
-  shutdown.cleanups.push(() => lock.release());
+  shutdown.cleanups.push(lock.release);
 }

@@ -5,9 +5,9 @@ import { type NewNode, newCluster, primaryIndex } from '../../cluster/new-cluste
 import { NodeFlag } from '../../cluster/packet.js';
 import type { SavedNode, SavedState } from '../../cluster/saved-state.js';
 import { makeFolders } from '../../persistence/disk.js';
-import { FileLock } from '../../persistence/file-lock.js';
 import { replaceFile } from '../../persistence/replace-file.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
+import { isLocked } from '../../persistence/system-lock.js';
 import { readTextFile } from '../../persistence/text-file.js';
 import { SystemRandom } from '../../runtime/random.js';
 import { systemErrorText } from '../../runtime/strerror.js';
@@ -150,13 +150,8 @@ export function updateAddresses(
   ip: string | null,
 ): boolean {
   for (const { nodesFile } of nodes) {
-    const isFree = readDisk((disk) => {
-      const lock = new FileLock(disk);
-      const isTaken = lock.take(dirname(nodesFile), basename(nodesFile));
-      lock.release();
-      return isTaken;
-    });
-    if (!isFree) throw new ShardsRefused(`Another server still uses ${nodesFile}: stop it first`);
+    if (readDisk(() => isLocked(dirname(nodesFile), basename(nodesFile))))
+      throw new ShardsRefused(`Another server still uses ${nodesFile}: stop it first`);
   }
   const states = nodes.map((node) => savedStateOf(node, config));
   const portsById = new Map(states.map((state, i) => [selfIn(state).id, nodes[i]?.announcedPorts]));

@@ -4,7 +4,6 @@
  */
 import { once } from 'node:events';
 import net from 'node:net';
-import { FileLock } from '../../persistence/file-lock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { SystemClock } from '../../runtime/clock.js';
 import { PROGRAM_NAME } from '../../runtime/own-files.js';
@@ -25,7 +24,6 @@ import {
   type StreamName,
   standardOutput,
 } from '../../server/log/standard-output.js';
-import { removeStaleFilesIn } from '../../server/persistence/stale-files.js';
 import { addSyslog, makeLog } from '../common/program-log.js';
 import { useContainerDefaults } from '../serve/container.js';
 import { daemonize, runsInBackground } from '../serve/daemonize.js';
@@ -127,12 +125,10 @@ async function supervise(start: Start): Promise<void> {
   const { clock, args, config, launch, output, plans } = start;
   bufferStandardStreams();
   const dir = config.path('dir');
-  const isTaken = readDisk((disk) => new FileLock(disk).take(dir, 'shard-*'));
-  if (!isTaken) throw new ShardsRefused(`Another process runs a cluster in ${dir} already`);
+  const lock = readDisk((disk) => disk.lock(dir, 'shards'));
+  if (lock === null) throw new ShardsRefused(`Another process runs a cluster in ${dir} already`);
+  process.once('exit', lock.release);
   const target = await prepareFolders(start);
-  // No node runs: `prepareFolders` has checked their locks.
-  for (const { folder } of plans)
-    readDisk((disk) => removeStaleFilesIn(folder, disk, output, true));
   keepPidFile(config.values, output);
   nameProcess(config, [PROGRAM_NAME, ...args].join(' '));
   const selves = plans.map((plan) => selfIn(savedStateOf(plan, config)));

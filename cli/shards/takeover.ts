@@ -6,9 +6,10 @@
  * that the primary's process is gone, so TAKEOVER cannot leave two primaries, and it needs no majority: it also works
  * with one or two shards.
  */
+
+import type { DumpHead } from '../../persistence/rdb-head.js';
 import { type Clock, sleep } from '../../runtime/clock.js';
 import type { Config } from '../../server/config/config.js';
-import type { DumpHead } from '../../server/startup/stored-data.js';
 import type { ReplicaStatus, ReportedOffset } from '../serve/shard-node.js';
 import { savedStateOf, selfIn, storedIn } from './folders.js';
 import { NodeProcess } from './node-process.js';

@@ -79,13 +79,18 @@ export class ValkeyCluster<C extends Clock = Clock> implements Api.ValkeyCluster
     for (const node of nodes) node.nodes = nodes;
   }
 
-  /** Joins nodes that have just started, and loads the initial data. */
-  async begin(layout = this.initialLayout): Promise<void> {
+  /** Joins nodes that have just started, and loads the initial data unless one of them has stored data. */
+  async begin(layout: ClusterLayout): Promise<void> {
     this.initialLayout = layout;
-    await beginCluster(this.members, layout);
+    await this.join();
+    if (this.members.some((node) => node.hadStoredData)) await this.replicasInSync();
+    else await this.loadInitialData();
+  }
+
+  private async join(): Promise<void> {
+    await beginCluster(this.members, this.initialLayout);
     this.initialView = viewOf(this.router.informed);
     this.shares = this.sharesOf(this.data);
-    await this.loadInitialData();
   }
 
   private async loadInitialData(): Promise<void> {
@@ -143,7 +148,8 @@ export class ValkeyCluster<C extends Clock = Clock> implements Api.ValkeyCluster
     for (const node of this.members) if (node.isClosed) await node.lifetime.endOutage();
     await Promise.all(this.members.map((node) => node.lifetime.stop()));
     await Promise.all(this.members.map((node) => node.lifetime.startAnew()));
-    await this.begin();
+    await this.join();
+    await this.loadInitialData();
   }
 
   /** One checkpoint for each node. */

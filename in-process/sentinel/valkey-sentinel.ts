@@ -33,9 +33,11 @@ export class ValkeySentinel<C extends Clock = Clock>
   }
 
   /** Begins to watch, and resolves when a failover could follow at once. */
-  async watch(): Promise<void> {
+  async watch(isReset = false): Promise<void> {
     this.startService(directivesFor(this, this.watched));
-    if (this.watched.data !== undefined) this.primaryOf().loadInitial(this.watched.data);
+    const { data } = this.watched;
+    if (data !== undefined && (isReset || !this.primaryOf().hadStoredData))
+      this.primaryOf().loadInitial(data);
     await Promise.all(this.peers.map((sentinel) => sentinel.discover()));
   }
 
@@ -160,6 +162,6 @@ export class ValkeySentinel<C extends Clock = Clock>
     for (const sentinel of peers) sentinel.resetState(options);
     const replicas = [...servers].filter(({ setup }) => setup.replicaOf !== undefined);
     await Promise.all(replicas.map((replica) => replica.inSync()));
-    await Promise.all(peers.map((sentinel) => sentinel.watch()));
+    await Promise.all(peers.map((sentinel) => sentinel.watch(true)));
   }
 }

@@ -1,5 +1,5 @@
 /** A file that is only ever appended to. */
-import { closeQuietly, type Disk, type DiskFile, type DiskFolder } from '../disk.js';
+import { closeQuietly, type Disk, type DiskFile, type DiskFolder, inheritAccess } from '../disk.js';
 
 export interface AppendFile {
   /**
@@ -24,11 +24,16 @@ export class DiskAppendFile implements AppendFile {
   /** Set until the manifest that lists the file is on disk. Without that, its contents are lost. */
   private naming: { readonly folder: DiskFolder; readonly synced: Promise<void> } | null = null;
 
-  /** @param flags - `a` to append, `w` to truncate first. @throws {Error} When the file cannot be opened. */
-  constructor(disk: Disk, path: string, flags: 'a' | 'w') {
+  /**
+   * @param flags - `a` to append, `w` to truncate first.
+   * @param replaces - The file whose permissions it gets.
+   * @throws {Error} When the file cannot be opened.
+   */
+  constructor(disk: Disk, path: string, flags: 'a' | 'w', replaces?: string) {
     // Opened for appending in either case, so that writing after a truncation leaves no hole.
     this.file = disk.open(path, 'a');
     try {
+      inheritAccess(disk, this.file, replaces);
       if (flags === 'w') this.truncate(0);
       this.initialBytes = flags === 'w' ? 0 : this.file.size;
     } catch (error) {

@@ -19,7 +19,7 @@ export function unusedPath(disk: Disk, path: string): string {
 export function backUpEnd(disk: Disk, path: string, keptBytes: number): string {
   const backup = unusedPath(disk, `${path}.dropped-at-${keptBytes}`);
   const source = existing(disk, path);
-  const file = disk.open(backup, 'wx', 0o600);
+  const file = disk.open(backup, 'wx');
   try {
     file.copyAccess(source);
     for (const chunk of chunksOf(disk, path, keptBytes, source.size)) writeWhole(file, chunk);

@@ -12,6 +12,7 @@ import {
   type Disk,
   type DiskFolder,
   existing,
+  inheritAccess,
   makeFolders,
   readWholeFile,
   removeQuietly,
@@ -96,6 +97,11 @@ export class AofDirectory {
   /** An empty file of this name tells the next startup that the RDB file was saved while the AOF was off. */
   get outdatedName(): string {
     return `${this.names.prefix}.outdated`;
+  }
+
+  /** The name of the lock on these files, in `names.directory`. */
+  get lockName(): string {
+    return `${this.names.folder}.${this.names.prefix}`;
   }
 
   /** Name of the incremental file that is written until the first rewrite after `appendonly yes` is complete. */
@@ -234,6 +240,7 @@ export class AofDirectory {
     const bytes = latin1(manifest.toString());
     await attemptAsync(openingManifest(name), () =>
       withFileAsync(this.disk, this.pathOf(name), 'w', async (file) => {
+        inheritAccess(this.disk, file, this.pathOf(this.manifestName));
         for (let at = 0; at < bytes.length;) at += await file.writeAsync(bytes, at, bytes.length);
         await file.syncAsync();
       }),
@@ -245,6 +252,7 @@ export class AofDirectory {
   stageNow(name: string, manifest: AofManifest): void {
     attempt(openingManifest(name), () =>
       withFile(this.disk, this.pathOf(name), 'w', (file) => {
+        inheritAccess(this.disk, file, this.pathOf(this.manifestName));
         writeWhole(file, latin1(manifest.toString()));
         file.sync();
       }),
@@ -291,12 +299,12 @@ export class AofDirectory {
     return `Fail to fsync AOF directory ${this.names.folder}`;
   }
 
-  /** Opens an incremental file; `w` makes a new one. @throws {StepError} */
-  openIncrement(name: string, flags: 'a' | 'w'): DiskAppendFile {
+  /** Opens an incremental file; `w` makes a new one, with the permissions of `replaces`. @throws {StepError} */
+  openIncrement(name: string, flags: 'a' | 'w', replaces?: string): DiskAppendFile {
     if (flags === 'w') this.vacate(name);
     return attempt(
       `Can't open the append-only file ${name}`,
-      () => new DiskAppendFile(this.disk, this.pathOf(name), flags),
+      () => new DiskAppendFile(this.disk, this.pathOf(name), flags, replaces),
     );
   }
 

@@ -38,9 +38,9 @@ export class AofDraft {
     directory.touch(this.staged);
   }
 
-  /** Creates an empty incremental file, which must be announced. @throws {StepError} */
-  createIncrement(name: string): void {
-    this.file = this.directory.openIncrement(name, 'w');
+  /** Creates an empty incremental file, which must be announced, with the permissions of `replaces`. @throws {StepError} */
+  createIncrement(name: string, replaces: string | undefined): void {
+    this.file = this.directory.openIncrement(name, 'w', replaces);
   }
 
   /** Opens the directory now, so that its sync after `adopt` cannot fail for lack of a descriptor. @throws {StepError} */

@@ -22,6 +22,10 @@ export function rdbSaveFailed(server: string): Refusal {
 /** An error without text. The log has the reason. */
 export const BARE_ERROR = refusal('ERR', '');
 
+export const RDB_FILE_TAKEN = refusal(
+  'ERR',
+  "Can't save: the RDB file belongs to another server. Check the server logs.",
+);
 export const SAVE_IN_PROGRESS = refusal('ERR', 'Background save already in progress');
 export const SAVE_BLOCKED = refusal(
   'ERR',

@@ -246,8 +246,9 @@ export class Replies {
   private sendNow(client: Client, transport: Transport): void {
     if (transport.isSocket) this.flushSockets();
     if (!this.context.lifecycle.beforeReply()) return;
-    this.context.stats.writesProcessed++;
     const { reply } = this.clients;
+    if (client.closed) return reply.discard();
+    this.context.stats.writesProcessed++;
     const { referencedBytes } = reply;
     client.output.referencedBytes += referencedBytes;
     reply.flush(transport, () => {

@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 import { readNodesConf, writeNodesConf } from '../../cluster/format/nodes-conf.js';
 import type { Durability } from '../../cluster/host.js';
 import type { SavedState } from '../../cluster/saved-state.js';
-import { newTemporaryName, writeWhole } from '../../persistence/disk.js';
+import { inheritAccess, newTemporaryName, writeWhole } from '../../persistence/disk.js';
 import { readTextFile } from '../../persistence/text-file.js';
 import { queueMicrotask } from '../../runtime/event-loop.js';
 import { StartRefused } from '../../runtime/failures.js';
@@ -191,6 +191,7 @@ export class NodesFile {
       const file = disk.open(temporary, 'w');
       try {
         step = 'write tmp cluster config file';
+        inheritAccess(disk, file, path);
         writeWhole(file, bytes);
         step = 'sync tmp cluster config file';
         // Always: after a power cut, the name could otherwise lead to a file without its contents.

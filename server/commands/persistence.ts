@@ -5,13 +5,21 @@ import {
   BARE_ERROR,
   DATASET_DROPPED,
   NO_SAVE_IN_PROGRESS,
+  RDB_FILE_TAKEN,
   REWRITE_FAILED,
   REWRITE_IN_PROGRESS,
   SAVE_BLOCKED,
   SAVE_IN_PROGRESS,
 } from '../../protocol/refusals/persistence.js';
 import { oneOf, word } from '../../protocol/spec.js';
-import type { ServerCall } from '../server.js';
+import type { Server, ServerCall } from '../server.js';
+
+function requireRdbFile({ context, rdbSave }: Server): void {
+  const obstacle = rdbSave.ownership.obstacle();
+  if (obstacle === undefined) return;
+  context.log.warning(`Cannot save the DB: ${obstacle}`);
+  throw RDB_FILE_TAKEN;
+}
 
 const save = command(
   {
@@ -27,6 +35,7 @@ const save = command(
   ({ server, reply }: ServerCall) => {
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
     if (server.context.dataset.isDropped) throw DATASET_DROPPED;
+    requireRdbFile(server);
     if (!server.rdbSave.save()) throw BARE_ERROR;
     reply.ok();
   },
@@ -57,6 +66,7 @@ const bgsave = command(
     if (call.argc > 1 && !maySchedule) throw SYNTAX_ERROR;
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
     if (server.context.dataset.isDropped) throw DATASET_DROPPED;
+    requireRdbFile(server);
     // A snapshot must not contain half a transaction: the save waits for its end.
     const inTransaction = server.context.effects.isMidTransaction;
     if (server.context.dataset.maySnapshot) {

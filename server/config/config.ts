@@ -77,6 +77,7 @@ export class Config {
   isPrivate = false;
   /** The earlier value of `dir`, if `moveData` has changed it. */
   private givenDir: string | undefined;
+  private movedDir: string | undefined;
 
   /** The words that the configuration gives the parameters of modules, which are loaded later. */
   readonly moduleSettings = new Map<string, readonly string[]>();
@@ -154,9 +155,15 @@ export class Config {
     return this.givenDir ?? this.values.dir;
   }
 
+  /** Whether `dir` is that of `moveData`, which no user has set. */
+  get isDirMoved(): boolean {
+    return this.values.dir === this.movedDir;
+  }
+
   /** Gives one of several servers its own `dir`, which need not exist yet. `inputDir` stays. */
   moveData(path: string): void {
     this.givenDir = this.inputDir;
+    this.movedDir = byteString(path);
     this.put('dir', { value: byteString(path), text: byteString(path) });
   }
 

@@ -55,6 +55,7 @@ export function rewrittenText(
   ]);
   for (const name of config.names) {
     if (config.notRewritten.some((one) => one === name)) continue;
+    if (name === 'dir' && config.isDirMoved && !options.all) continue;
     // A Sentinel has no data to save.
     if (name === 'save' && options.sentinel) continue;
     // In a cluster, nodes.conf says whom this server follows. Here it would keep the server from starting.

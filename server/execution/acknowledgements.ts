@@ -26,9 +26,10 @@ export class Acknowledgements {
   private readonly clients: Clients;
   private readonly aof: Aof;
   private readonly replication: Replication;
-  private readonly effects: Pick<ServerEffects, 'propagatedCount'>;
+  private readonly effects: Pick<ServerEffects, 'dirty' | 'propagatedCount'>;
   /** `propagatedCount` after the last unit. */
   private propagatedCount = 0;
+  private dirty = 0;
 
   constructor(context: ServerContext, { aof, clients, replication }: AcknowledgementsParts) {
     this.clients = clients;
@@ -57,11 +58,16 @@ export class Acknowledgements {
 
   /** Requests propagated since the last unit are writes of the client that is served now. */
   unitEnded(): void {
-    const { propagatedCount } = this.effects;
+    const { dirty, propagatedCount } = this.effects;
     if (propagatedCount === this.propagatedCount) return;
     this.propagatedCount = propagatedCount;
     const { executing } = this.clients;
-    if (executing !== null) this.noteWrite(executing);
+    // While appends fail, reads continue, although they may delete an expired key.
+    const mayHaveWritten = dirty !== this.dirty || this.aof.writer.writeError === null;
+    this.dirty = dirty;
+    if (executing === null) return;
+    this.noteWrite(executing);
+    if (mayHaveWritten) this.aof.noteWriter(executing);
   }
 
   /** The client's next WAIT or WAITAOF is for all that has been propagated so far. */

@@ -68,7 +68,8 @@ export class PeerFile {
     const { disk, log } = this.context;
     const { path } = this;
     const temporaryPath = join(dirname(path), newTemporaryName('nodes', this.name));
-    const file = new BackgroundFile({ disk, temporaryPath, syncsInPieces: false }, () => {});
+    const options = { disk, temporaryPath, replaces: path, syncsInPieces: false };
+    const file = new BackgroundFile(options, () => {});
     try {
       file.write(Buffer.from(text()));
       await file.commit(path);

@@ -2,7 +2,7 @@
 import { AofDirectory, StepError } from '../../persistence/aof/directory.js';
 import { AofDraft } from '../../persistence/aof/draft.js';
 import { AofManifest, ManifestError } from '../../persistence/aof/manifest.js';
-import { FileLock } from '../../persistence/file-lock.js';
+import { FileClaim } from '../../persistence/file-claim.js';
 import type { ServerContext } from '../context/context.js';
 import { failureText, repairCommand } from './aof-messages.js';
 import { LoadFailure } from './loading.js';
@@ -14,8 +14,9 @@ export class AofFiles {
   /** Whether files may be left that could not be deleted. */
   needsCleanup = false;
 
+  readonly claim: FileClaim;
+
   private readonly context: ServerContext;
-  private readonly fileLock: FileLock;
   private drafts = 0;
   private isManifestRead = true;
   /** The locked directory, whose unlisted files have been set aside. */
@@ -25,7 +26,11 @@ export class AofFiles {
 
   constructor(context: ServerContext) {
     this.context = context;
-    this.fileLock = new FileLock(context.disk);
+    this.claim = new FileClaim(context.disk, () => {
+      const { directory } = this;
+      const paths = () => directory.namedFiles().map(({ name }) => directory.pathOf(name));
+      return { directory: directory.names.directory, name: directory.lockName, paths };
+    });
     context.cron.every('AOF cleanup', () => this.retryCleanup(), CLEANUP_PERIOD_MS);
   }
 
@@ -40,18 +45,30 @@ export class AofFiles {
     return new AofDirectory(disk, names, (message) => log.warning(message));
   }
 
-  /** @throws {StepError} When another server uses the files. */
+  /** False if only the AOF or only the RDB file has a name of its own. The other may then be another server's. */
+  get goesWithRdb(): boolean {
+    const { config } = this.context;
+    const isUsual = config.isDefault('appenddirname') && config.isDefault('appendfilename');
+    return isUsual === config.isDefault('dbfilename');
+  }
+
+  /** A new file gets the permissions of the one that it follows. */
+  currentPath(kind: 'base' | 'lastIncrement'): string | undefined {
+    const file = this.manifest[kind];
+    return file === null ? undefined : this.directory.pathOf(file.name);
+  }
+
+  /** @throws {StepError} When the files are another server's. */
   lock(): void {
-    const { names, path } = this.directory;
-    if (this.fileLock.take(names.directory, `${names.folder}/${names.prefix}`)) return;
-    const cause = Object.assign(new Error('another server uses them'), {
-      code: 'ERR_VALKEY_LOCKED',
-    });
-    throw new StepError(`Can't use the append-only files in ${path}`, { cause });
+    try {
+      this.claim.take();
+    } catch (cause) {
+      throw new StepError(`Can't use the AOF in ${this.directory.path}`, { cause });
+    }
   }
 
   release(): void {
-    this.fileLock.release();
+    this.claim.release();
     this.checkedPath = '';
   }
 
@@ -61,6 +78,7 @@ export class AofFiles {
    */
   readManifest(isNeeded = true): void {
     const { log } = this.context;
+    this.claim.noteRead();
     try {
       this.manifest = this.directory.readManifest();
     } catch (error) {
@@ -125,7 +143,11 @@ export class AofFiles {
     const { directory } = this;
     try {
       if (!isOutdated) directory.remove(directory.outdatedName);
-      else if (!this.manifest.isEmpty) directory.touch(directory.outdatedName);
+      else if (
+        !this.manifest.isEmpty ||
+        (this.goesWithRdb && directory.has(directory.manifestName))
+      )
+        directory.touch(directory.outdatedName);
     } catch (error) {
       this.context.log.verbose(failureText(error));
     }

@@ -141,7 +141,7 @@ export class AofRewrite implements SnapshotJob {
     try {
       const { file } = this.nextIncrement();
       draft.announce([file]);
-      draft.createIncrement(file.name);
+      draft.createIncrement(file.name, owner.files.currentPath('lastIncrement'));
       draft.openFolder();
       await draft.stage(() => this.nextIncrement().manifest);
       await owner.writer.syncSoon();
@@ -444,6 +444,7 @@ export class AofRewrite implements SnapshotJob {
     return {
       disk: this.context.disk,
       temporaryPath: filePath(values, temporaryName),
+      replaces: this.owner.files.currentPath('base'),
       syncsInPieces: values.aofRewriteIncrementalFsync,
     };
   }

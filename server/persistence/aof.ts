@@ -10,10 +10,13 @@
  */
 
 import { AofFatalError, AofWriter } from '../../persistence/aof/writer.js';
+import { inheritAccess, withFile } from '../../persistence/disk.js';
 import { StartRefused } from '../../runtime/failures.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import { isError } from '../../runtime/thrown.js';
+import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
+import type { Client } from '../clients/state/client.js';
 import type { ServerContext } from '../context/context.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
 import { AofFiles } from './aof-files.js';
@@ -29,6 +32,7 @@ const REFUSED = 'Unable to turn on AOF. Check server logs.';
 
 export interface AofParts extends AofReplayParts, AofRewriteParts {
   readonly replication: { readonly offset: number };
+  readonly clients: Clients;
   readonly replies: Replies;
 }
 
@@ -54,6 +58,8 @@ export class Aof {
   private recoveredChanges = 0;
   /** How many commands had run when `stop` closed complete files; otherwise -1. */
   private commandsAtStop = -1;
+  /** The clients whose writes are in the buffer. */
+  private readonly writers: Client[] = [];
 
   constructor(context: ServerContext, parts: AofParts) {
     this.context = context;
@@ -278,7 +284,8 @@ export class Aof {
 
   /** Opens an incremental file for further changes. @throws {StepError} */
   openIncrement(name: string, flags: 'a' | 'w'): void {
-    const file = this.files.directory.openIncrement(name, flags);
+    const replaces = flags === 'w' ? this.files.currentPath('lastIncrement') : undefined;
+    const file = this.files.directory.openIncrement(name, flags, replaces);
     this.writer.open(file, file.initialBytes);
   }
 
@@ -304,8 +311,16 @@ export class Aof {
     if (this.writer.syncError === null) this.files.unmark();
   }
 
+  /** A command of this client has ended, and its changes are in the buffer. */
+  noteWriter(client: Client): void {
+    const { writer, writers } = this;
+    if (writer.bufferedBytes > 0 && writers.at(-1) !== client && !client.isPrimary)
+      writers.push(client);
+  }
+
   /**
-   * Writes the buffer to the file. Called before replies are sent.
+   * Writes the buffer to the file. Called before replies are sent. A client whose write does not get there is closed without
+   * its reply. The write stays in memory and is tried again, so an error would be as false as OK.
    *
    * @returns False if that failed in a way that ends the server, so that no replies may be sent.
    */
@@ -322,6 +337,8 @@ export class Aof {
     }
     this.countedBytes = this.writer.appendedBytes;
     this.totalBytes += this.countedBytes - before;
+    for (let client = this.writers.pop(); client !== undefined; client = this.writers.pop())
+      if (this.writer.writeError !== null) this.parts.clients.closeNow(client);
     return true;
   }
 
@@ -338,15 +355,17 @@ export class Aof {
     if (!this.isStarted) return undefined;
     if (!this.context.config.values.appendonly) {
       if (this.state !== 'off') this.turnOff();
+      if (!this.rewrite.inProgress) this.files.release();
       return undefined;
     }
     if (this.state !== 'off') return undefined;
     if (this.turnOn()) return undefined;
     this.turnOff();
+    this.files.release();
     return REFUSED;
   }
 
-  /** A full sync is about to replace the dataset: turns the AOF off until `resume`. */
+  /** A full sync is about to replace the dataset: turns the AOF off until `resume`. Its files stay locked. */
   suspend(): void {
     if (this.state !== 'off') this.turnOff();
   }
@@ -361,6 +380,9 @@ export class Aof {
     if (!this.isStarted || this.state !== 'off' || !appendonly) return;
     const { directory } = this.files;
     const reuse = (name: string) => {
+      const { disk } = this.context;
+      const base = this.files.currentPath('base');
+      withFile(disk, rdbPath as string, 'r', (file) => inheritAccess(disk, file, base));
       directory.moveIn(rdbPath as string, name);
       this.context.log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
     };
@@ -408,7 +430,7 @@ export class Aof {
       draft.announce([base, increment]);
       makeBase(base.name);
       baseBytes = directory.sizeOf(base.name);
-      draft.createIncrement(increment.name);
+      draft.createIncrement(increment.name, this.files.currentPath('lastIncrement'));
       draft.stageNow(manifest);
       draft.openFolder();
       draft.adopt();
@@ -446,7 +468,6 @@ export class Aof {
       log.notice('AOF was disabled but there is a scheduled AOF background, cancel it.');
     }
     this.rewrite.abort();
-    this.files.release();
     this.context.lifecycle.aofSynced();
   }
 
@@ -520,7 +541,7 @@ export class Aof {
     if (position !== null) this.writer.endWith(position);
   }
 
-  private get isComplete(): boolean {
+  get isComplete(): boolean {
     return this.state === 'on' && !this.lacksChanges && this.diskError === null;
   }
 

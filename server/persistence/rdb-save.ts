@@ -12,7 +12,7 @@ import {
   FileFailure,
   type SnapshotTarget,
 } from '../../persistence/durable-file.js';
-import { FileLock } from '../../persistence/file-lock.js';
+import { FilesTaken } from '../../persistence/file-claim.js';
 import {
   ALL_CONTENTS,
   type FileMetadata,
@@ -21,15 +21,14 @@ import {
 import type { Snapshot, SnapshotParts, SnapshotSink } from '../../persistence/snapshot.js';
 import type { SnapshotRun } from '../../persistence/snapshot-run.js';
 import { nextIteration } from '../../runtime/event-loop.js';
-import { StartRefused } from '../../runtime/failures.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import { traceOf } from '../../runtime/thrown.js';
 import { VERSION } from '../../runtime/version.js';
-import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { SnapshotJob } from '../context/dataset-gate.js';
 import type { ShutdownOptions } from '../context/lifecycle.js';
 import type { MemoryUsage } from '../keyspace/memory-usage.js';
+import { RdbOwnership, type RdbOwnershipParts } from './rdb-ownership.js';
 
 const CHECK_PERIOD_MS = 100;
 /** Minimum time between a failed background save and the next automatic one. */
@@ -48,7 +47,7 @@ interface Running {
   isAborted: boolean;
 }
 
-export interface RdbSaveParts {
+export interface RdbSaveParts extends RdbOwnershipParts {
   readonly memoryUsage: MemoryUsage;
 }
 
@@ -67,8 +66,7 @@ export class RdbSave implements SnapshotJob {
   lastCopyOnWriteBytes = 0;
   /** Whether a background save begins as soon as nothing blocks it. */
   isScheduled = false;
-  /** Whether it may replace an RDB file that another server uses, as Valkey does. */
-  sharesFile = true;
+  readonly ownership: RdbOwnership;
 
   private readonly context: ServerContext;
   private readonly memoryUsage: MemoryUsage;
@@ -76,47 +74,16 @@ export class RdbSave implements SnapshotJob {
   /** The last attempt and the last success, on the scale of `steadyNow`. */
   private triedAtMs = 0;
   private savedAtMs: number;
-  private readonly lock: FileLock;
-  /** Whether another server had the file at the last `claim`. */
-  private wasShared = false;
   /** The save before the exit, while it is being written. */
   private finalSave: { readonly run: SnapshotRun; readonly file: BlockingFile } | null = null;
 
-  constructor(context: ServerContext, { memoryUsage }: RdbSaveParts) {
+  constructor(context: ServerContext, parts: RdbSaveParts) {
     this.context = context;
-    this.memoryUsage = memoryUsage;
-    this.lock = new FileLock(context.disk);
+    this.memoryUsage = parts.memoryUsage;
+    this.ownership = new RdbOwnership(context, parts);
     this.lastSavedAtMs = context.startedAtMs;
     this.savedAtMs = context.upSinceMs;
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
-  }
-
-  /**
-   * Locks the RDB file. If another server has done so and `sharesFile` is set, this only logs a warning.
-   *
-   * @throws {StartRefused} When another server uses the file.
-   */
-  claim(): void {
-    const { config, log } = this.context;
-    let isShared: boolean;
-    try {
-      isShared = !this.lock.take(config.path('dir'), config.values.dbfilename);
-    } catch {
-      return; // The folder is missing or unreadable: the save will report that.
-    }
-    if (isShared && !this.sharesFile) {
-      const cause = Object.assign(new Error('another server uses it'), {
-        code: 'ERR_VALKEY_LOCKED',
-      });
-      const advice = 'Stop that server, or give this one another dir or dbfilename';
-      throw new StartRefused(`Can't use ${this.path}: ${cause.message}. ${advice}`, { cause });
-    }
-    if (isShared && !this.wasShared) {
-      log.warning(
-        `${this.path} is also written by another server: each save replaces the other's data`,
-      );
-    }
-    this.wasShared = isShared;
   }
 
   /** Whether a background save is in progress. */
@@ -150,7 +117,7 @@ export class RdbSave implements SnapshotJob {
     let file: BlockingFile | null = null;
     const name = newTemporaryName('', 'rdb');
     try {
-      this.claim();
+      this.ownership.take();
       file = new BlockingFile(this.fileOptions(name));
       context.dataset.snapshotNow(this.snapshotParts(file));
       file.commit(this.path);
@@ -235,13 +202,13 @@ export class RdbSave implements SnapshotJob {
   stop(): void {
     this.abort();
     this.abortFinalSave();
-    this.lock.release();
+    this.ownership.claim.release();
   }
 
   private async commit(file: SnapshotTarget, name: string, path: string): Promise<void> {
     const { running } = this;
     try {
-      if (name !== '') this.claim();
+      if (name !== '') this.ownership.take();
       await file.commit(path);
     } catch (error) {
       if (this.running === running) this.fail(error, name);
@@ -267,7 +234,8 @@ export class RdbSave implements SnapshotJob {
     running.run.stop();
     running.file.discard();
     this.logFailure(error, name);
-    if (name !== '') this.lastSucceeded = false;
+    const staysInMemory = error instanceof FilesTaken && this.context.isReplica;
+    if (name !== '' && !staysInMemory) this.lastSucceeded = false;
     this.ended();
     this.context.log.warning('Background saving error');
     running.onEnd?.(false);
@@ -300,13 +268,20 @@ export class RdbSave implements SnapshotJob {
     const { config, effects, log, steadyMs } = this.context;
     if (!this.context.dataset.maySnapshot) return;
     if (!this.lastSucceeded && steadyMs - this.triedAtMs <= RETRY_DELAY_SECONDS * 1000) return;
-    if (this.isScheduled) return this.start();
+    if (this.isScheduled) return this.startUnlessInMemory();
     const elapsed = Math.floor(steadyMs / 1000) - Math.floor(this.savedAtMs / 1000);
     for (const { seconds, changes } of config.values.save) {
       if (effects.dirty < changes || elapsed <= seconds) continue;
       log.notice(`${changes} changes in ${seconds} seconds. Saving...`);
-      return this.start();
+      return this.startUnlessInMemory();
     }
+  }
+
+  /** A failed save would make a replica reject PING. It tries again at its next save point. */
+  private startUnlessInMemory(): void {
+    if (!this.ownership.staysInMemory()) return this.start();
+    this.isScheduled = false;
+    this.savedAtMs = this.context.steadyMs;
   }
 
   /** FLUSHALL: replaces the RDB file, and cancels a save in progress, as both contain the deleted data. */
@@ -315,7 +290,8 @@ export class RdbSave implements SnapshotJob {
     const { config, dataset, effects } = this.context;
     // After it is propagated, so that the replication offset in the file includes it. Not while the AOF is replayed.
     if (dataset.isLoading || dataset.isDropped) return;
-    if (config.values.save.length > 0) effects.afterUnit(() => this.save());
+    if (config.values.save.length > 0 && !this.ownership.staysInMemory())
+      effects.afterUnit(() => this.save());
   }
 
   /** Saves if that is configured or asked for. Returns false to cancel the shutdown. */
@@ -334,6 +310,7 @@ export class RdbSave implements SnapshotJob {
       );
       return true;
     }
+    if (!options.has('save') && !this.ownership.isSavedAtEnd()) return true;
     log.notice('Saving the final RDB snapshot before exiting.');
     return this.saveFinally().then((saved) => {
       if (saved) return true;
@@ -350,7 +327,7 @@ export class RdbSave implements SnapshotJob {
     this.saveCount++;
     let opened: BlockingFile | null = null;
     try {
-      this.claim();
+      this.ownership.take();
       const file = new BlockingFile(this.fileOptions(name));
       opened = file;
       await new Promise<void>((onDone, onFailure) => {
@@ -386,8 +363,7 @@ export class RdbSave implements SnapshotJob {
 
   /** Where `dbfilename` is now. CONFIG SET may change that during a save. */
   get path(): string {
-    const { values } = this.context.config;
-    return filePath(values, values.dbfilename);
+    return this.ownership.path;
   }
 
   private fileOptions(name: string) {
@@ -395,6 +371,7 @@ export class RdbSave implements SnapshotJob {
     return {
       disk: this.context.disk,
       temporaryPath: join(dirname(this.path), name),
+      replaces: this.path,
       syncsInPieces: values.rdbSaveIncrementalFsync,
     };
   }
@@ -439,12 +416,12 @@ export class RdbSave implements SnapshotJob {
   private logFailure(error: unknown, name: string): void {
     const { config, log } = this.context;
     const { dir, dbfilename } = config.values;
-    if (!(error instanceof FileFailure)) {
-      log.warning(
-        `Cannot save the DB: ${error instanceof StartRefused ? error.message : traceOf(error)}`,
-      );
-      return;
+    if (error instanceof FilesTaken) {
+      this.lastFailure = error;
+      return log.warning(`Cannot save the DB: ${this.ownership.explain(error)}`);
     }
+    if (!(error instanceof FileFailure))
+      return log.warning(`Cannot save the DB: ${traceOf(error)}`);
     this.lastFailure = error.cause;
     const text = systemErrorText(error.cause);
     if (error.step === 'open') {

@@ -345,6 +345,12 @@ export class Replication implements ReplicasHost {
     return this.context.keyspace.databases.some((one) => one.keysWithVolatileFields.size > 0);
   }
 
+  claimRdbFile(): boolean {
+    const obstacle = this.parts.rdbSave.ownership.obstacle();
+    if (obstacle !== undefined) this.context.log.warning(`The full sync is diskless. ${obstacle}`);
+    return obstacle === undefined;
+  }
+
   startBgsave(waiting: readonly Replica[], target: RdbTarget, contents: RdbContents): void {
     const { context, parts } = this;
     const buffer = this.ensureBacklog();

@@ -1,48 +1,84 @@
 /** Keeps a server from starting if it would lose writes that it has confirmed, or is going to confirm. */
 
 import { join } from 'node:path';
-import { FileLock } from '../../persistence/file-lock.js';
+import { FilesTaken } from '../../persistence/file-claim.js';
+import { headOf } from '../../persistence/rdb-head.js';
 import { StartRefused } from '../../runtime/failures.js';
 import { orElse } from '../../runtime/probes.js';
-import { systemErrorText } from '../../runtime/strerror.js';
+import { fileErrorText, systemErrorText } from '../../runtime/strerror.js';
 import { codeOf } from '../../runtime/thrown.js';
 import { persists } from '../config/config.js';
 import type { Server } from '../server.js';
+import { storedData } from './stored-data.js';
 
 const NOT_WRITABLE = ['EACCES', 'EPERM', 'EROFS'];
 const FORBIDDEN_BY_NODE = 'ERR_ACCESS_DENIED';
 
-/** Call it before the first load. @throws {StartRefused} */
-export function checkDataFiles(server: Server): void {
+/**
+ * Call it before the first load.
+ *
+ * @param isReplica - Whether the server starts as one.
+ * @throws {StartRefused | LoadFailure}
+ */
+export function checkDataFiles(server: Server, isReplica: boolean): void {
   if (persists(server.context.config.values)) checkSavable(server);
-  checkNewestIsLoaded(server);
+  claimDataFiles(server, isReplica);
+  checkNewestIsLoaded(server, isReplica);
+}
+
+/** The part of `checkDataFiles` that a restart repeats. @throws {StartRefused | LoadFailure} */
+export function claimDataFiles({ aof, context, rdbSave }: Server, isReplica: boolean): void {
+  const { appendonly, save } = context.config.values;
+  const { claim, path } = rdbSave.ownership;
+  try {
+    // Beside a server with snapshots, one with only an AOF would begin a second history of the same data.
+    const isNeeded = save.length > 0 || (appendonly && aof.files.goesWithRdb);
+    if (isNeeded && !isReplica && !context.config.isPrivate) claim.take();
+  } catch (cause) {
+    if (!(cause instanceof FilesTaken))
+      throw new StartRefused(`Can't lock ${path}: ${fileErrorText(cause)}`, { cause });
+    const choices = appendonly
+      ? 'its own --dir, or turn its files off with --save "" --appendonly no'
+      : 'its own --dir or --dbfilename, or turn its snapshots off with --save ""';
+    throw new StartRefused(
+      `Can't use ${path}: ${cause.message}. Stop that server, give this one ${choices}.`,
+      { cause },
+    );
+  }
+  if (appendonly) aof.findFiles();
 }
 
 /**
- * For a server without `dir` and `dbfilename`. Valkey lets several run in one directory, where each save replaces the data of the
- * others. Here, a later one gets a file that is named after its port, and uses it for as long as it exists.
+ * For a server without `dir`. In version 2.0.0, the second one in a directory stored its data in a file that is named after
+ * its port. That file stays the port's.
+ *
+ * @param hasName - Whether `dbfilename` is set.
+ * @throws {StartRefused} When either file may be meant.
  */
-export function chooseRdbFile({ context: { config, disk, log } }: Server): void {
-  const [dir, { dbfilename, port, tlsPort }] = [config.path('dir'), config.values];
-  const own = `dump-${port || tlsPort}.rdb`;
-  const lock = new FileLock(disk);
-  // Loading reports a directory that cannot be read.
-  const needsOwn = orElse(
-    false,
-    () => disk.stat(join(dir, own)) !== null || !lock.take(dir, dbfilename),
-  );
-  lock.release();
-  if (!needsOwn) return;
-  config.override('dbfilename', own);
-  log.warning(`This server's file is ${own}, because another one has used ${dbfilename} in ${dir}`);
+export function findFileOfPort({ context: { config, disk, log } }: Server, hasName: boolean): void {
+  const [dir, { appendonly, dbfilename, port, tlsPort }] = [config.path('dir'), config.values];
+  const name = `dump-${port || tlsPort}.rdb`;
+  const path = join(dir, name);
+  // Loading reports what cannot be read.
+  if (!config.isDefault('dbfilename') || !orElse(null, () => disk.stat(path))) return;
+  const isEmpty = orElse(null, () => headOf(disk, path))?.isEmpty === true;
+  if (hasName && isEmpty) return;
+  const usual = orElse(null, () => storedData(disk, dir, config));
+  if (hasName || (isEmpty && usual?.dump?.isEmpty === false && !(appendonly && usual.hasAof))) {
+    const why = hasName ? `dbfilename is ${dbfilename}` : `it is empty, and ${dbfilename} has keys`;
+    throw new StartRefused(
+      `${path} is the file of this port, but ${why}. To load ${dbfilename}, move ${name} away. To load ${name}, start with --dbfilename ${name}.`,
+    );
+  }
+  config.override('dbfilename', name);
+  log.warning(`This server loads and saves ${path}, the file of its port, and not ${dbfilename}`);
 }
 
 function checkSavable({ context: { config, disk } }: Server): void {
   const dir = config.path('dir');
   const without = `If it is a cache, set save "" and appendonly no`;
   try {
-    // The AOF has a directory of its own, and its own check.
-    if (config.values.save.length > 0) disk.checkWritable(dir);
+    disk.checkWritable(dir);
     if ('permission' in process) disk.syncFolder(dir);
   } catch (cause) {
     if (codeOf(cause) === FORBIDDEN_BY_NODE) {
@@ -61,7 +97,11 @@ function checkSavable({ context: { config, disk } }: Server): void {
   }
 }
 
-function checkNewestIsLoaded({ aof, context: { config, disk }, rdbSave }: Server): void {
+function checkNewestIsLoaded(server: Server, isReplica: boolean): void {
+  const { aof, context, rdbSave } = server;
+  const { config, disk } = context;
+  // The AOF may be that of its primary, from which it gets its data in any case.
+  if (isReplica && !config.values.appendonly) return;
   const { directory } = aof.files;
   const [prefix, rdb] = [config.path('appendfilename'), rdbSave.path];
   const changedAtMs = (path: string): number => disk.stat(path)?.modifiedAtMs ?? -Infinity;

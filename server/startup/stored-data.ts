@@ -1,23 +1,12 @@
 /** Looks at the data in a directory without loading it. */
 import { join } from 'node:path';
-import { type Disk, readHead, unlessMissing } from '../../persistence/disk.js';
-import { HEAD_BYTES, Opcode } from '../../persistence/rdb/opcodes.js';
-import { RdbReader } from '../../persistence/rdb/reader.js';
+import type { Disk } from '../../persistence/disk.js';
+import { type DumpHead, headOf } from '../../persistence/rdb-head.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { StartRefused } from '../../runtime/failures.js';
 import { fileErrorText } from '../../runtime/strerror.js';
 import type { Config } from '../config/config.js';
 import type { StoredLayout } from './nodes.js';
-
-/** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
-const RDB_HEAD_BYTES = 4096;
-
-/** What the start of an RDB file says. */
-export interface DumpHead {
-  readonly isEmpty: boolean;
-  readonly savedAtSeconds: number;
-  readonly position: { readonly id: string; readonly offset: number } | null;
-}
 
 export interface StoredData {
   /** Null without an RDB file. */
@@ -37,24 +26,6 @@ export function storedData(disk: Disk, folder: string, config: Config): StoredDa
   const hasAof = [join(aofDir, `${name}.manifest`), aofFile].some(exists);
   const path = dump?.isEmpty === false ? dumpPath : [aofDir, aofFile].find(exists);
   return { dump, hasAof, path };
-}
-
-function headOf(disk: Disk, path: string): DumpHead | null {
-  const bytes = unlessMissing(() => readHead(disk, path, RDB_HEAD_BYTES));
-  if (bytes === null) return null;
-  const reader = new RdbReader();
-  reader.point(bytes, HEAD_BYTES, bytes.length);
-  const text = () => Buffer.from(reader.string() ?? []).toString('latin1');
-  const fields = new Map<string, string>();
-  let opcode = reader.byte();
-  for (; opcode === Opcode.aux && !reader.failed; opcode = reader.byte())
-    fields.set(text(), text());
-  const id = fields.get('repl-id');
-  return {
-    isEmpty: opcode === Opcode.end,
-    savedAtSeconds: Number(fields.get('ctime') ?? 0),
-    position: id === undefined ? null : { id, offset: Number(fields.get('repl-offset')) },
-  };
 }
 
 const WRITERS = {

@@ -5,8 +5,9 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { directoriesOf, PROJECT_FILE } from '../../persistence/project/env-paths.js';
+import { isLocked, takeLock } from '../../persistence/system-lock.js';
 import type { Address } from '../../redirect/address.js';
-import { isRunning, isThere, orElse } from '../../runtime/probes.js';
+import { isThere, orElse } from '../../runtime/probes.js';
 
 const DIRECTORY = '.valkey';
 /** It stays after the server has stopped, and marks the directory. */
@@ -34,12 +35,20 @@ export function makeDevelopmentDirectory(directory: string): void {
   if (!existsSync(ignored)) writeFileSync(ignored, '*\n');
 }
 
-/** @param running - Null once it has stopped. */
-export function recordUp(directory: string, running: RunningUp | null): void {
-  writeFileSync(
-    join(directory, RECORD),
-    JSON.stringify(running, ['pid', 'addresses', 'host', 'port']),
-  );
+/** Records an `up` until its process ends. If another one of the project runs, the record stays that one's. */
+export function recordUp(directory: string, running: RunningUp): void {
+  const lock = takeLock(directory, RECORD);
+  if (lock === null) return;
+  const write = (record: RunningUp | null): void =>
+    writeFileSync(
+      join(directory, RECORD),
+      JSON.stringify(record, ['pid', 'addresses', 'host', 'port']),
+    );
+  process.once('exit', () => {
+    orElse(undefined, () => write(null));
+    lock.release();
+  });
+  write(running);
 }
 
 /** Whether a directory has data of `up`: that of its first server, or of a later one. */
@@ -50,12 +59,11 @@ export function isOfUp(path: string): boolean {
   );
 }
 
-/** The `up` of the project, if its process exists. */
+/** The `up` of the project, if it runs. One that was killed has left its record, but not its lock. */
 export function runningUp(cwd: string): RunningUp | undefined {
-  const path = join(developmentDirectory(cwd), RECORD);
-  const record: RunningUp | null = orElse(null, () => JSON.parse(readFileSync(path, 'utf8')));
-  // The IDs below 1 stand for groups of processes.
-  const isValid =
-    Array.isArray(record?.addresses) && Number.isInteger(record.pid) && record.pid > 0;
-  return isValid && isRunning(record.pid) ? record : undefined;
+  const directory = developmentDirectory(cwd);
+  return orElse(undefined, () => {
+    const record: RunningUp | null = JSON.parse(readFileSync(join(directory, RECORD), 'utf8'));
+    return Array.isArray(record?.addresses) && isLocked(directory, RECORD) ? record : undefined;
+  });
 }

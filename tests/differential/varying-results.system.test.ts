@@ -153,9 +153,14 @@ async function startPair(t) {
   return { fullSyncs, isEqual, replica, valkey };
 }
 
-function copyOfAof(t, directory: string): string {
+/** @param version - Replaces that in the base file. */
+function copyOfAof(t, directory: string, version: string): string {
   const dir = folder(t);
   cpSync(join(directory, 'appendonlydir'), join(dir, 'appendonlydir'), { recursive: true });
+  const base = join(dir, 'appendonlydir', 'appendonly.aof.1.base.rdb');
+  const bytes = Buffer.from(readFileSync(base, 'latin1').replace('9.1.2', version), 'latin1');
+  // A checksum of 0 is not checked.
+  writeFileSync(base, bytes.fill(0, bytes.length - 8));
   return dir;
 }
 
@@ -169,7 +174,7 @@ for (const [name, { isExact, requests, resyncs }] of Object.entries(CASES)) {
     if (!resyncs) t.equal(replica.engine.primaryLink.varyingResults.pending, null);
     t.notMatch(await replica.call('INFO', 'replication'), /replica_lacks_data:\w/);
     if (!isExact) return;
-    const config = { ...DEBUG, dir: copyOfAof(t, valkey.directory), appendonly: 'yes' };
+    const config = { ...DEBUG, dir: copyOfAof(t, valkey.directory, '9.1.1'), appendonly: 'yes' };
     const { call } = await startServer(t, { config });
     t.equal(await call('DEBUG', 'DIGEST'), await valkey.digest(), 'from the AOF');
   });
@@ -187,17 +192,19 @@ t.test('COPY of a hash with expired fields', { skip }, async (t) => {
   t.ok(await isEqual());
 });
 
-t.test('an AOF of a version with the fixes gets them', { skip }, async (t) => {
-  const valkey = await startValkey(t);
-  for (const request of [...TERMS, ...OFFSETS]) await valkey.ask(request);
-  const dir = copyOfAof(t, valkey.directory);
-  const base = join(dir, 'appendonlydir', 'appendonly.aof.1.base.rdb');
-  const bytes = Buffer.from(readFileSync(base, 'latin1').replace('9.1.2', '9.1.3'), 'latin1');
-  // A checksum of 0 is not checked.
-  writeFileSync(base, bytes.fill(0, bytes.length - 8));
-  const { call } = await startServer(t, { config: { dir, appendonly: 'yes' } });
-  t.strictSame([await call('ZSCORE', 'r', 'a'), await call('EXISTS', 'a', 'b', 'c')], ['5', 0]);
-});
+t.test(
+  'an AOF of a version with the fixes gets them, as does one that may be ours',
+  { skip },
+  async (t) => {
+    const valkey = await startValkey(t);
+    for (const request of [...TERMS, ...OFFSETS]) await valkey.ask(request);
+    for (const version of ['9.1.3', '9.1.2']) {
+      const dir = copyOfAof(t, valkey.directory, version);
+      const { call } = await startServer(t, { config: { dir, appendonly: 'yes' } });
+      t.strictSame([await call('ZSCORE', 'r', 'a'), await call('EXISTS', 'a', 'b', 'c')], ['5', 0]);
+    }
+  },
+);
 
 t.test('a replica of valkey-ts needs no full sync', async (t) => {
   const primary = await startPrimary(t);

@@ -2,8 +2,16 @@
  * The disk of one server in a test. It counts the files that are open for writing, and can make changes fail or write
  * only a few bytes at a time. For reads, kills and power cuts, see `WatchedFileSystem`.
  */
+import { readdirSync } from 'node:fs';
 import type { DiskFile, OpenFlags } from '../../persistence/disk.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
+import { lockedName } from '../../persistence/system-lock.js';
+
+/** The names in a directory, without the lock files of running or killed servers. */
+export const dataFilesIn = (dir: string): string[] =>
+  readdirSync(dir)
+    .filter((name) => lockedName(name) === name)
+    .sort();
 
 const CHANGES = ['remove', 'makeFolder', 'syncFolder', 'syncFolderAsync', 'rename', 'renameAsync'];
 
@@ -19,10 +27,10 @@ export class TestDisk extends SystemDisk {
     this.intercept(this, CHANGES, (method, args) => args[method.startsWith('rename') ? 1 : 0]);
   }
 
-  override open(path: string, flags: OpenFlags, mode?: number): DiskFile {
+  override open(path: string, flags: OpenFlags): DiskFile {
     if (flags === 'r') return super.open(path, flags);
     this.before('open', path);
-    return this.watch(super.open(path, flags, mode), path);
+    return this.watch(super.open(path, flags), path);
   }
 
   override async openAsync(path: string, flags: OpenFlags): Promise<DiskFile> {

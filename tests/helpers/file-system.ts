@@ -9,6 +9,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative, sep } from 'node:path';
 import { promisify } from 'node:util';
+import { lockedName } from '../../persistence/system-lock.js';
 import type { Random } from '../../runtime/random.js';
 
 const real = { ...fs, renamePromise: fs.promises.rename };
@@ -114,8 +115,6 @@ export class WatchedFileSystem {
     this.processes++;
     for (const { descriptor } of this.files.values()) real.closeSync(descriptor);
     this.files.clear();
-    // The next process has the same ID, so it recognizes old temporary files by their age.
-    for (const path of this.paths) real.utimesSync(join(this.root, path), 1, 1);
   }
 
   /** The page cache is emptied, so that pages which a failed fsync has dropped are gone. */
@@ -208,7 +207,9 @@ export class WatchedFileSystem {
   }
 
   private namesIn({ path }: Inode): Map<string, Inode> {
-    const names = real.existsSync(path) ? real.readdirSync(path) : [];
+    const all = real.existsSync(path) ? real.readdirSync(path) : [];
+    // Locks do not go through `node:fs`, and their files hold nothing.
+    const names = all.filter((name) => lockedName(name) === name);
     return new Map(names.map((name) => [name, this.inodeAt(join(path, name))]));
   }
 

@@ -1,9 +1,9 @@
 /** A server without `dir` writes to a directory of its own, and leaves nothing behind. */
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import t from 'tap';
 import { createCluster, createServer } from 'valkey-ts';
+import { takeLock } from '../../persistence/system-lock.js';
 import { folder } from '../helpers/replicas.js';
 import { untilReply } from '../helpers/until.js';
 
@@ -126,16 +126,18 @@ t.test('a program that asks for persistence has to say where', async (t) => {
   checkUntouched();
 });
 
-t.test('the directory of a process that was killed is deleted by the next', async (t) => {
+t.test('a directory whose lock is free is deleted by the next server', async (t) => {
   const { temporary } = enterProject(t);
-  const [ended, running] = [spawnSync(process.execPath, ['-v']).pid, process.ppid].map((pid) =>
-    join(temporary, `valkey-ts-data-${pid}-${'0'.repeat(16)}`),
+  const [ended, running] = ['0', '1'].map((digit) =>
+    join(temporary, `valkey-ts-data-${digit.repeat(24)}`),
   );
   for (const path of [ended, running]) mkdirSync(path);
+  const lock = takeLock(temporary, basename(running));
   const server = await createServer();
   await server.call('SAVE');
   await server.close();
   t.strictSame([ended, running].map(existsSync), [false, true]);
+  lock.release();
 });
 
 t.test('with dir, a replica keeps the file of its full sync', async (t) => {

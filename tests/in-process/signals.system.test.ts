@@ -1,7 +1,8 @@
 /** A signal that ends the program does not lose the data of an embedded server. */
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCluster } from 'valkey-ts';
+import { createCluster, createServer } from 'valkey-ts';
 import { closing } from '../helpers/closing.js';
 import { ROOT } from '../helpers/packed.js';
 import { startCommand, temporaryFolder } from '../helpers/program.js';
@@ -54,3 +55,60 @@ t.test('a library that acts only as the sole listener still ends the program', a
   program.process.kill('SIGTERM');
   t.equal((await program.ended()).code, 7);
 });
+
+const SIGNAL_EXIT = `require(${JSON.stringify(createRequire(import.meta.url).resolve('signal-exit'))})`;
+const RAISE = `process.kill(process.pid, 'SIGTERM'); process.exit(9)`;
+const RAISERS = {
+  'signal-exit': `${SIGNAL_EXIT}.onExit(() => {})`,
+  'a listener that raises it again': `process.once('SIGTERM', () => { ${RAISE} })`,
+  'one that does so later': `process.once('SIGTERM', () => setImmediate(() => { ${RAISE} }))`,
+};
+for (const [name, code] of Object.entries(RAISERS)) {
+  t.test(`a signal saves, and ends the program, beside ${name}`, async (t) => {
+    const { program, stored } = await start(t, code);
+    program.process.kill('SIGTERM');
+    t.equal((await program.ended()).signal, 'SIGTERM');
+    t.strictSame(await stored(), KEYS);
+  });
+}
+
+t.test('a listener that is put first and called once gets to finish', async (t) => {
+  const { program } = await start(
+    t,
+    `process.prependOnceListener('SIGTERM', () => setImmediate(() => process.exit(7)))`,
+  );
+  program.process.kill('SIGTERM');
+  t.equal((await program.ended()).code, 7);
+});
+
+/** Runs a program that gets SIGTERM during its synchronous work. */
+function interrupted(t, config, then) {
+  const options = { config: { dir: temporaryFolder(t), ...config }, listen: false };
+  const code = `require(process.argv[1]).createServer(${JSON.stringify(options)}).then(async (server) => {
+    await server.call('SET', 'a', 1);
+    child_process.execSync('kill ' + process.pid);
+    ${then};
+  });`;
+  const library = join(ROOT, 'dist/package/index.cjs');
+  const ended = startCommand(t, [process.execPath, '-e', code, library]).ended();
+  return ended.then(async ({ signal, stdout }) => {
+    const next = closing(t, await createServer(options));
+    return { signal, stdout, data: next.dump() };
+  });
+}
+
+const NEXT_STEPS = {
+  'closes the server': [{ save: '3600 1' }, `await server.close(); console.log('continued')`],
+  'closes it without a save': [
+    { save: '3600 1' },
+    `await server.call('SAVE'); await server.close({ save: false }); console.log('continued')`,
+  ],
+  'has nothing left to do': [{ save: '3600 1' }, ''],
+  'has an AOF and never ends': [{ appendonly: true }, 'for (;;);'],
+};
+for (const [name, [config, then]] of Object.entries(NEXT_STEPS)) {
+  t.test(`a signal during synchronous work ends a program that ${name}`, async (t) => {
+    const wanted = { signal: 'SIGTERM', stdout: '', data: { a: '1' } };
+    t.strictSame(await interrupted(t, config, then), wanted);
+  });
+}

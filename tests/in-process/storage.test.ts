@@ -1,19 +1,11 @@
 /** What an application learns from a server with files. start-and-stop.system.test.ts compares it with the standalone server. */
 import { once } from 'node:events';
-import {
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { createCluster, createServer } from '../../in-process/index.js';
-import { notUnderWine } from '../helpers/platform.js';
+import { dataFilesIn } from '../helpers/disk.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { slowTest } from '../helpers/slow.js';
 import { until } from '../helpers/until.js';
@@ -152,12 +144,7 @@ t.test('stopped tells why, once for each start', async (t) => {
 t.test('a failed start has a code and a cause, and saves nothing', async (t) => {
   const { dir, open } = application(t);
   const first = await open(AOF);
-  await t.test('locked files', notUnderWine('exclusive named pipes'), (t) =>
-    t.rejects(open(AOF), {
-      code: 'ERR_VALKEY_LOCKED',
-      message: /another server uses them/,
-    }),
-  );
+  await t.rejects(open(AOF), { code: 'ERR_VALKEY_LOCKED', message: /another server uses it/ });
   await first.close();
   writeFileSync(join(dir, 'dump.rdb'), 'damaged file');
   await t.rejects(open(RDB), {
@@ -212,10 +199,8 @@ t.test('no rewrite replaces a file that the manifest does not list', async (t) =
     strays,
   );
   t.equal(warnings.filter((line) => line.includes('.unlisted')).length, strays.length);
-  // The same process ID, from before this process began: a restart in a container.
-  const stale = join(dir, `temp-${process.pid}.0123abcd.rdb`);
-  writeFileSync(stale, '');
-  utimesSync(stale, 1, 1);
+  // The same process ID, as after a restart in a container.
+  writeFileSync(join(dir, `temp-${process.pid}.0123abcd.rdb`), '');
   t.strictSame((await open(AOF)).dump(), { a: '1' });
-  t.strictSame(readdirSync(dir), ['appendonlydir']);
+  t.strictSame(dataFilesIn(dir), ['appendonlydir']);
 });

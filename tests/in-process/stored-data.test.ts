@@ -2,7 +2,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { createSentinel, createServer, series } from '../../in-process/index.js';
+import { createCluster, createSentinel, createServer } from '../../in-process/index.js';
+import { closing } from '../helpers/closing.js';
+import { dataFilesIn } from '../helpers/disk.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { untilReply } from '../helpers/until.js';
 
@@ -26,20 +28,35 @@ function directory(t: Test, settings: object = { save: '3600 1' }) {
   return { contents, dir, open, warnings };
 }
 
-t.test('the data option adds only the keys that were not loaded', async (t) => {
-  const rules = { sums: { aggregator: 'sum', bucketMs: 10 } };
-  const data = { users: ['admin'], samples: series([[1, 1]], { rules }), sums: series([]) };
-  const modules = ['timeseries'];
+t.test('the data option is loaded only if there is no stored data', async (t) => {
+  const data = { users: ['admin'], deleted: 1 };
   for (const config of [undefined, AOF]) {
     const { open } = directory(t, config);
-    const first = await open({ data, modules });
-    await first.call('RPUSH', 'users', 'ada');
-    const saved = first.dump();
+    await t.rejects(open({ data: { users: Symbol() } }), TypeError);
+    const first = await open({ data });
+    await first.call('DEL', 'deleted');
     await first.close();
-    const second = await open({ data: { ...data, added: 1 }, modules });
+    const second = await open({ data: { ...data, added: 1 } });
     await (await createSentinel({ primaries: { second }, data })).close();
-    t.strictSame(second.dump(), { ...saved, added: '1' });
+    t.strictSame(second.dump(), { users: ['admin'] });
+    await second.call('DEL', 'users');
+    await second.close();
+    const third = await open({ data });
+    t.strictSame(third.dump(), {}, 'also if all keys were deleted');
+    await third.reset();
+    t.strictSame(third.dump(), { users: ['admin'], deleted: '1' });
   }
+});
+
+t.test('so is that of a cluster, also for a node that has no data', async (t) => {
+  const config = { dir: temporaryFolder(t), ...AOF };
+  const first = await createCluster({ config, data: { a: 1 } });
+  await first.call('DEL', 'a');
+  await first.close();
+  const second = closing(t, await createCluster({ config, data: { a: 1, b: 2, c: 3 } }));
+  t.strictSame(second.dump(), {});
+  await second.reset();
+  t.strictSame(second.dump(), { a: '1', b: '2', c: '3' });
 });
 
 t.test('a restart does not empty the RDB file', async (t) => {
@@ -58,9 +75,12 @@ t.test('a second server that would save is rejected until the first has closed',
   const first = await open({ data: { own: 1 } });
   for (const more of [{}, { save: '', ...AOF }])
     await t.rejects(open({}, more), { code: 'ERR_VALKEY_LOCKED', message: /dump.rdb: .* uses it/ });
-  t.strictSame(readdirSync(dir), []);
+  t.strictSame(dataFilesIn(dir), []);
   await first.close();
-  await (await open({ data: { later: 1 } })).close();
+  const second = await open();
+  await second.call('SET', 'later', 1);
+  await second.close();
+  t.strictSame(readdirSync(dir), ['dump.rdb']);
   t.strictSame(await contents(), { own: '1', later: '1' });
 });
 
@@ -70,9 +90,8 @@ t.test(
     const { contents, open } = directory(t);
     await (await open({ data: { own: 1 } })).call('SAVE');
     const reader = await open({ data: { other: 1 } }, { save: '' });
-    await t.rejects(reader.call('SAVE'), /ERR/);
-    await reader.call('BGSAVE');
-    await untilReply(() => reader.call('INFO', 'persistence'), /rdb_last_bgsave_status:err/);
+    for (const command of ['SAVE', 'BGSAVE'])
+      await t.rejects(reader.call(command), /belongs to another server/);
     const primary = await createServer({ data: { replicated: 1 } });
     t.teardown(() => primary.close());
     const replica = await open({ replicaOf: primary }, { save: '' });
@@ -88,7 +107,9 @@ t.test('new writes go to an AOF file that is numbered above the unlisted ones', 
     const listed = () => readFileSync(aof('manifest'), 'utf8').match(/\d\.(base|incr)/g);
     await (await open({ data: { a: 1 } })).close();
     for (const name of [stray, '7.base.rdb']) writeFileSync(aof(name), 'older writes');
-    await (await open({ data: { b: 2 } })).close();
+    const second = await open();
+    await second.call('SET', 'b', 2);
+    await second.close();
     const server = await open();
     t.strictSame([listed(), server.dump()], [['1.base', '1.incr', '5.incr'], { a: '1', b: '2' }]);
     await server.call('BGREWRITEAOF');

@@ -18,6 +18,7 @@ function start(settings: Partial<ReplicasSettings> = {}) {
   const host = {
     settings: { ...SETTINGS, ...settings },
     isReplica: false,
+    claimRdbFile: () => true,
     startBgsave(who, way, { padsBackLengths, parts, version }) {
       paddings.push(padsBackLengths);
       const what = parts === 'all' && version === 80 ? '' : ` with ${parts} in version ${version}`;
@@ -146,6 +147,7 @@ t.test('a replica for which the data does not fit waits longer each time', async
   const replicas: Replicas = new Replicas({
     settings: { ...SETTINGS, replDisklessSyncDelay: 0 },
     isReplica: false,
+    claimRdbFile: () => true,
     startBgsave(who) {
       tries.push(nowMs);
       t.equal(replicas.syncRefused(who, nowMs).length, tries.length === 1 ? 1 : 0);

@@ -3,7 +3,14 @@
  * fail on demand, and a power cut takes what was not synced.
  */
 import fs from 'node:fs';
-import type { DiskFile, DiskFolder, OpenFlags } from '../../persistence/disk.js';
+import { join } from 'node:path';
+import {
+  type DiskFile,
+  type DiskFolder,
+  type DiskLock,
+  type OpenFlags,
+  TEMPORARY_NAME,
+} from '../../persistence/disk.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import type { Random } from '../../runtime/random.js';
 import type { Timeline } from './clock.js';
@@ -152,6 +159,12 @@ export class SimulatedDisk extends SystemDisk {
       fs.unlinkSync(path);
       this.files.delete(path);
     });
+  }
+
+  /** Each machine has one server, so only the temporary files of this process are locked. */
+  lock(directory: string, name: string): DiskLock | null {
+    const isOwn = TEMPORARY_NAME.test(name) && this.files.has(join(directory, name));
+    return isOwn ? null : { renew: () => true, release() {} };
   }
 
   makeFolder(path: string): void {

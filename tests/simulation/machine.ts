@@ -197,6 +197,7 @@ export class Machine {
     this.server = null;
     this.isReady = false;
     this.disk.end(cutsPower);
+    server.context.disk.unlockAll();
     // Nothing more leaves it. It may be in the middle of a command.
     server.lifecycle.beforeReply = () => false;
     this.closing = Promise.resolve().then(() => server.close());

@@ -23,6 +23,7 @@ export function reload(call: ServerCall): void {
   };
   try {
     if (!options.has('nosave') && !server.rdbSave.save()) throw BARE_ERROR;
+    server.rdbSave.ownership.claim.noteRead();
     server.loading.loadNow(rules);
   } catch (error) {
     if (!(error instanceof LoadFailure)) throw error;

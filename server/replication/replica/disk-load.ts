@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import {
   closeQuietly,
   type DiskFile,
+  inheritAccess,
   newTemporaryName,
   removeQuietly,
   writeWhole,
@@ -62,6 +63,7 @@ export class DiskLoad implements RdbReceiver {
   async prepare(): Promise<void> {
     const { context, file } = this;
     try {
+      inheritAccess(context.disk, file, this.finalPath);
       await file.syncAsync();
       file.close();
     } catch (error) {
@@ -93,17 +95,22 @@ export class DiskLoad implements RdbReceiver {
   keepFile(): string | null {
     const { context, finalPath, path } = this;
     const { config, disk, log } = context;
+    const { ownership } = this.rdbSave;
     // `rdb-del-sync-files`: a server that keeps no data on disk keeps none of its primary's.
     if (deletesSyncFiles(config.values)) {
       log.notice(
         'Removing the RDB file obtained from the primary. This replica has persistence disabled',
       );
       disk.discard(path);
-      removeQuietly(disk, finalPath);
+      if (ownership.obstacle() === undefined) removeQuietly(disk, finalPath);
+      return null;
+    }
+    if (ownership.staysInMemory()) {
+      disk.discard(path);
       return null;
     }
     try {
-      if (!this.rdbSave.sharesFile) this.rdbSave.claim();
+      ownership.take();
       disk.rename(path, finalPath);
       disk.syncFolder(dirname(finalPath));
       return finalPath;

@@ -1,6 +1,13 @@
 /** The append-only file of a running server: writing, rewriting, and loading it even after a crash. */
 
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createServer, type ValkeyServer } from '../../../in-process/index.js';
@@ -271,26 +278,24 @@ t.test('an incomplete transaction at the end of the file is ignored', async (t) 
   t.equal(await closed.call('DBSIZE'), 2);
 });
 
-t.test(
-  'a second server cannot use the append-only files of a running one',
-  { skip: process.platform !== 'linux' && 'needs the locks of Linux' },
-  async (t) => {
-    const dir = temporaryFolder(t);
-    const late = await startAppending(t, dir, { appendonly: 'no', dbfilename: 'late.rdb' });
-    const first = await startAppending(t, dir);
-    const inUse = /appendonlydir: another server uses them$/;
-    await t.rejects(startAppending(t, dir), { message: inUse });
-    const other = await startAppending(t, dir, { appenddirname: 'other', dbfilename: 'other.rdb' });
-    await t.rejects(late.call('CONFIG', 'SET', 'appendonly', 'yes'), /Unable to turn on AOF/);
-    const port = `${await freePort()}`;
-    const program = startProgram(t, ['--port', port, '--dir', dir, '--appendonly', 'yes']);
-    const { code, stdout } = await program.ended();
-    t.equal(code, 1);
-    t.match(stdout, 'appendonlydir: another server uses them\n');
-    await Promise.all([first.close(), other.close()]);
-    t.equal(await late.call('CONFIG', 'SET', 'appendonly', 'yes'), 'OK');
-  },
-);
+t.test('a second server cannot use the append-only files of a running one', async (t) => {
+  const dir = temporaryFolder(t);
+  const late = await startAppending(t, dir, { appendonly: 'no', dbfilename: 'late.rdb' });
+  const first = await startAppending(t, dir);
+  const inUse = /appendonlydir: another server uses it$/;
+  await t.rejects(startAppending(t, dir, { dbfilename: 'second.rdb' }), { message: inUse });
+  const other = await startAppending(t, dir, { appenddirname: 'other', dbfilename: 'other.rdb' });
+  await t.rejects(late.call('CONFIG', 'SET', 'appendonly', 'yes'), /Unable to turn on AOF/);
+  const port = `${await freePort()}`;
+  const program = startProgram(t, ['--port', port, '--dir', dir, '--appendonly', 'yes']);
+  const { code, stdout } = await program.ended();
+  t.equal(code, 1);
+  t.match(stdout, 'another server uses it');
+  await Promise.all([first.close(), other.close()]);
+  await t.rejects(late.call('CONFIG', 'SET', 'appendonly', 'yes'), /Unable to turn on AOF/);
+  renameSync(join(dir, 'appendonlydir'), join(dir, 'moved'));
+  t.equal(await late.call('CONFIG', 'SET', 'appendonly', 'yes'), 'OK');
+});
 
 t.test('the server does not start with a damaged file', async (t) => {
   const refuses = async (bytes: string, settings: Settings = {}) =>

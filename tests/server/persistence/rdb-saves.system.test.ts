@@ -1,13 +1,7 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmdirSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { dataFilesIn } from '../../helpers/disk.js';
 import { freePort } from '../../helpers/ports.js';
 import {
   programCommand,
@@ -49,7 +43,7 @@ t.test('SAVE writes a file that another server loads', async (t) => {
   await call('SELECT', 3);
   await call('SET', 'e', 'v', 'PX', 5000);
   t.equal(await call('SAVE'), 'OK');
-  t.strictSame(readdirSync(dir), ['dump.rdb']);
+  t.strictSame(dataFilesIn(dir), ['dump.rdb']);
   const other = await startServer(t, { config: { dir } });
   t.equal(await other.call('GET', 'k'), 'v');
   await other.call('SELECT', 3);
@@ -176,7 +170,7 @@ t.test('Write commands are refused after a failed save, until a save succeeds', 
   await call('BGSAVE');
   await untilSaved(saver);
   t.equal(await call('SET', 'k', 'x'), 'OK');
-  t.strictSame(readdirSync(dir), ['dump.rdb']);
+  t.strictSame(dataFilesIn(dir), ['dump.rdb']);
 });
 
 t.test('A server does not start with a damaged file', async (t) => {
@@ -241,7 +235,7 @@ t.test(
     wire.close();
     t.equal(code, 0);
     t.match(stdout, /Saving the final RDB snapshot before exiting\.[\s\S]*DB saved on disk/);
-    t.strictSame(readdirSync(dir), ['dump.rdb']);
+    t.strictSame(dataFilesIn(dir), ['dump.rdb']);
     const second = startProgram(t, args);
     await second.says('Ready to accept connections');
     t.match(second.stdout(), /Done loading RDB, keys loaded: 1[\s\S]*DB loaded from disk/);
@@ -274,21 +268,6 @@ t.test('Most commands are refused while data is being loaded', async (t) => {
   t.equal(await call('GET', 'k'), null);
 });
 
-t.test(
-  'a second server that would save to the same file does not start',
-  { skip: process.platform !== 'linux' && 'needs the locks of Linux' },
-  async (t) => {
-    const { call, dir } = await startSaver(t);
-    t.equal(await call('SAVE'), 'OK');
-    const port = `${await freePort()}`;
-    const program = startProgram(t, ['--port', port, '--dir', dir]);
-    t.matchStrict(await program.ended(), {
-      code: 1,
-      stdout: /dump.rdb: another server uses it/,
-    });
-  },
-);
-
 async function startWithoutDir(t, cwd, port, nodeFlags = []) {
   const command = programCommand(process.execPath, nodeFlags);
   const inDirectory = ['sh', '-c', 'cd "$0" && exec "$@"', cwd];
@@ -296,21 +275,6 @@ async function startWithoutDir(t, cwd, port, nodeFlags = []) {
   await program.says('Ready to accept');
   return program;
 }
-
-t.test('servers without dir that start in one directory each keep their data', async (t) => {
-  const cwd = temporaryFolder(t);
-  const ports = [await freePort(), await freePort()];
-  const start = (port) => startWithoutDir(t, cwd, port);
-  const stop = (program) => program.process.kill('SIGTERM') && program.ended();
-  const programs = [await start(ports[0]), await start(ports[1])];
-  for (const port of ports) await ask(port, 'SET', 'owner', `${port}`);
-  for (const program of programs) await stop(program);
-  t.strictSame(readdirSync(cwd).sort(), [`dump-${ports[1]}.rdb`, 'dump.rdb']);
-  for (const port of ports.toReversed()) {
-    await start(port);
-    t.match(await ask(port, 'GET', 'owner'), `${port}`);
-  }
-});
 
 t.test('a server without dir gets the data of one whose process is still ending', async (t) => {
   const [cwd, port] = [temporaryFolder(t), await freePort()];

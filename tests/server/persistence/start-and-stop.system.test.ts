@@ -3,6 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { takeLock } from '../../../persistence/system-lock.js';
+import { dataFilesIn } from '../../helpers/disk.js';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { programCommand, startCommand, temporaryFolder } from '../../helpers/program.js';
@@ -100,7 +102,8 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
   ) {
     const server = await start(RDB);
     const pid = server.process.pid;
-    const others = ['temp-1.rdb', `temp-${process.pid}.0123abcd.rdb`];
+    const others = ['temp-1.rdb', 'temp-1.0123abcd.rdb'];
+    t.teardown(takeLock(dir, others[1]).release);
     for (const name of [
       ...others,
       `temp-${pid}.0123abcd.rdb`,
@@ -109,7 +112,7 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
       writeFileSync(join(dir, name), 'x');
     await server.stop('SIGKILL');
     await keys({ save: '' });
-    t.strictSame(readdirSync(dir).sort(), others.sort());
+    t.strictSame(dataFilesIn(dir), others.sort());
   },
   async 'on a full disk, a stop fails until the data is saved'(t, { keys, start }) {
     const server = await start(RDB);
