@@ -1,5 +1,5 @@
 // Reports where the time of a run went, and remembers the slow files so that later runs start them first.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, sep } from 'node:path';
 
 /** The elapsed seconds and the CPU seconds of each slow file in the long run. */
@@ -33,7 +33,11 @@ export function reportDurations(results, isWholeRun) {
     }
   }
   if (!process.env.UPDATE_DURATIONS || !isWholeRun) return;
-  const slow = files
+  // The run has left out the files of the other quarters.
+  const others = Object.entries(recorded)
+    .filter(([file]) => existsSync(file) && !files.some(([one]) => one === file))
+    .map((entry) => entry.flat());
+  const slow = slowestFirst([...files, ...others])
     .filter(([, seconds]) => seconds >= MIN_RECORDED_SECONDS)
     .map(([file, ...times]) => `  "${file}": [${times.map(Math.round).join(', ')}]`);
   writeFileSync(RECORD, `{\n${slow.join(',\n')}\n}\n`);

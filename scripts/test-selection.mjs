@@ -8,22 +8,61 @@ const among = (names) => (file) =>
   names.some((name) => resolve(`tests/${name}.system.test.ts`) === resolve(file));
 
 /** The system tier and the long run leave these files to the full run. */
-export const isFullRunOnly = among([
+export const FULL_RUN_FILES = [
   'console/firefox',
   'console/looks',
   'differential/versions',
   'package/exec-tools',
-  'package/executable',
   'package/global-setup',
-  'package/install',
   'package/next',
   'package/oldest-runners',
-  'package/wine',
   'persistence/large-keys',
   'server/keyspace/heap',
   'server/keyspace/resident-memory',
-]);
+];
+export const isFullRunOnly = among(FULL_RUN_FILES);
 
+/** Sweeps and comparisons, of which a long run takes one quarter. A file with a seed that once failed does not belong here. */
+export const QUARTERS = [
+  [
+    'datatypes/bitmap-differential',
+    'datatypes/full-heap',
+    'datatypes/sorted-set-differential',
+    'modules/search-word-scores',
+    'persistence/aof-interchange',
+    'scripting/random',
+    'server/replication/real-servers',
+  ],
+  [
+    'datatypes/geo-differential',
+    'datatypes/stream-differential',
+    'differential/several-clients',
+    'modules/search-ranking',
+    'persistence/histories/errors',
+    'scripting/translator',
+    'server/acl/round-trip',
+  ],
+  [
+    'datatypes/hyperloglog-differential',
+    'datatypes/list-differential',
+    'fuzz/fuzz',
+    'modules/search-vectors',
+    'persistence/back-lengths',
+    'server/cluster/real-nodes',
+    'server/config/stored-values',
+  ],
+  [
+    'cli/cli-parity',
+    'datatypes/set-differential',
+    'datatypes/sort-differential',
+    'modules/search-model',
+    'persistence/histories/exchange',
+    'server/fault-sweep/valkey',
+    'server/keyspace/cache-churn',
+  ],
+];
+export const isOfOtherQuarter = (file, quarter) =>
+  among(QUARTERS.toSpliced(quarter, 1).flat())(file);
 /** These system files measure their whole process, use much memory, or leave globals changed. */
 export const needsOwnProcess = among([
   'datatypes/full-heap',

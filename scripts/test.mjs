@@ -4,6 +4,7 @@
 //   test.mjs --system        the system tier: NAME.system.test.ts, and each `slowTest`
 //   test.mjs --long          the system tier, and the quick files that test more there than in the quick tier
 //   test.mjs --full          the long run with the largest sizes, and with every runner, installer and platform
+//   test.mjs --part NAME     one part of the full run: see test-parts.mjs
 //   test.mjs --seeds 1-20    the files that use a seed, at their large sizes, once for each seed
 //   test.mjs FILE|FOLDER...  these, of either tier; the output of a single file is shown as it comes
 //   test.mjs --grep PATTERN  only the top-level tests whose names match: `text` or `/text/i`
@@ -19,29 +20,41 @@ import { compile } from './compile.mjs';
 import { installFor } from './packages.mjs';
 import { bundleFor, packOnce } from './test-bundles.mjs';
 import { expectedSeconds, reportDurations } from './test-durations.mjs';
+import {
+  git,
+  PARTS,
+  PORTABLE,
+  partsOf,
+  recordPart,
+  usePortableEnvironment,
+} from './test-parts.mjs';
 import { treeSeedsIn } from './test-seed.mjs';
 import {
   growingAmong,
   importersOf,
   isFullRunOnly,
+  isOfOtherQuarter,
   isSystem,
   loadsGuard,
   needsOwnProcess,
 } from './test-selection.mjs';
 
 const USAGE =
-  'Usage: npm run test:file -- [--system] [--long] [--full] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
+  'Usage: npm run test:file -- [--system] [--long] [--full] [--part NAME] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
 
 function readArguments() {
   const flag = { type: 'boolean' };
   const text = { type: 'string' };
-  const options = { full: flag, long: flag, system: flag, grep: text, seeds: text };
+  const options = { full: flag, long: flag, system: flag, grep: text, part: text, seeds: text };
   try {
     const { values, positionals: paths } = parseArgs({ options, allowPositionals: true });
     const missing = paths.find((path) => !existsSync(path));
     if (missing !== undefined) throw new Error(`No such file or directory: ${missing}`);
+    if (values.part !== undefined && !Object.hasOwn(PARTS, values.part))
+      throw new Error(`The parts are ${Object.keys(PARTS).join(', ')}`);
     return {
       ...values,
+      full: values.full || (values.part !== undefined && values.part !== PORTABLE),
       paths,
       seeds: values.seeds === undefined ? null : treeSeedsIn(values.seeds),
     };
@@ -51,12 +64,14 @@ function readArguments() {
   }
 }
 
-const { full: isFull, long, system: isSystemOnly, grep, paths, seeds } = readArguments();
+const { full: isFull, long, system: isSystemOnly, grep, part, paths, seeds } = readArguments();
 const isLong = long || isFull || seeds !== null;
 const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
 let treeSeed = process.env.TREE_SEED || undefined;
 /** As `IS_SEARCH` in tests/helpers/long-run.ts. */
 const isSearch = isFull || seeds !== null || (isLong && treeSeed !== undefined);
+/** Chooses the share of the sweeps and comparisons that a long run takes. As `QUARTER` in tests/helpers/long-run.ts. */
+const quarter = Number(process.env.QUARTER || `0x0${git('rev-parse', 'HEAD').slice(0, 4)}`) % 4;
 /** Most files wait for other processes or for timers part of the time, above all at the long run's usual sizes. */
 const JOBS = Number(process.env.JOBS ?? availableParallelism() + (isLong && !isSearch ? 3 : 1));
 /** test-process.mjs prints this before the name of each test. */
@@ -86,8 +101,10 @@ async function select(files) {
   const whole = isLong ? await growingAmong(quick) : [];
   if (isSearch) whole.push(...(await usersOf(quick, 'seeded', 'long-run')));
   slowOnly.push(...(await usersOf(quick, 'slow')).filter((file) => !whole.includes(file)));
+  const rotates = isLong && !isSearch && paths.length === 0;
+  const isTaken = (file) => !isFullRunOnly(file) && !(rotates && isOfOtherQuarter(file, quarter));
   return files.filter((file) =>
-    isSystem(file) ? isFull || !isFullRunOnly(file) : [...whole, ...slowOnly].includes(file),
+    isSystem(file) ? isFull || isTaken(file) : [...whole, ...slowOnly].includes(file),
   );
 }
 
@@ -119,8 +136,8 @@ function start(files) {
         .filter((file) => slowOnly.includes(file))
         .map(compiled)
         .join(),
-      ...(isLong && { LONG_RUN: '1', TREE_SEED: treeSeed }),
-      ...(isFull && { FULL_RUN: '1' }),
+      ...(isLong && { LONG_RUN: '1', QUARTER: `${quarter}`, TREE_SEED: treeSeed }),
+      ...(isFull && { FULL_RUN: part ?? '1' }),
       ...(isQuickOnly && { QUICK_TIER_ONLY: '1' }),
       // Each Node process would spend a tenth of a second on reading these.
       ...(!files.some(mayUseRegistry) && { NODE_EXTRA_CA_CERTS: undefined }),
@@ -255,7 +272,9 @@ function commandToRepeat(file) {
     .filter((name) => name in process.env)
     .map((name) => `${name}=${process.env[name]}`);
   if (treeSeed !== undefined) variables.push(`TREE_SEED=${treeSeed}`);
-  const flags = isLong ? [isFull ? '--full' : '--long'] : [];
+  if (isLong && !isSearch) variables.push(`QUARTER=${quarter}`);
+  const sizes = isLong ? [isFull ? '--full' : '--long'] : [];
+  const flags = part === undefined ? sizes : [`--part ${part}`];
   return [...variables, 'npm run test:file --', ...flags, file].join(' ');
 }
 
@@ -278,6 +297,7 @@ async function runAll(files) {
   };
   console.log(`TAP version 14\n1..${files.length}`);
   if (treeSeed !== undefined) console.log(`# TREE_SEED=${treeSeed}`);
+  if (isLong && !isSearch) console.log(`# QUARTER=${quarter}`);
   await Promise.all(Array.from({ length: JOBS }, work));
 
   reportDurations(results, isLong && !isSearch && !grep && paths.length === 0);
@@ -300,12 +320,14 @@ async function runSeeds(files) {
 
 async function run(files) {
   if (seeds !== null) return runSeeds(files);
-  if (files.length !== 1) return runAll(files);
+  if (files.length !== 1 || paths.length === 0) return runAll(files);
   const { fail } = await new Promise((report) => runTogether(files, report, console.log));
   return fail === 0;
 }
 
-const files = (await Promise.all((paths.length > 0 ? paths : ['tests']).map(testsIn))).flat();
+const files = (await Promise.all((paths.length > 0 ? paths : ['tests']).map(testsIn)))
+  .flat()
+  .filter((file) => part === undefined || partsOf(file).includes(part));
 /** Files that get their own process because they use the browser, or because a search enlarges them. */
 const isolated = isQuickOnly
   ? []
@@ -313,4 +335,7 @@ const isolated = isQuickOnly
 installFor(files.some(isSystem) ? 'slow' : 'quick');
 await Promise.all([compile(), bundleFor(files)]);
 if (paths.length === 0 && !isQuickOnly) process.env.TEST_TARBALL = packOnce();
+if (part === PORTABLE) usePortableEnvironment();
 process.exitCode = (await run(files)) ? 0 : 1;
+if (process.exitCode === 0 && part !== undefined && paths.length === 0 && !grep)
+  recordPart(part, process.uptime());

@@ -39,7 +39,12 @@ jobs:
       image: node:26-trixie
       # Tests create namespaces and mounts, and run servers as other users.
       options: --init --privileged
-    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 90 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # Once a day, each part of the full run gets a job.
+        part: ${{ fromJSON(github.event_name == 'schedule' && '["package","programs","data","disk","simulations","migrations","faults","server","portable"]' || '[""]') }}
+    timeout-minutes: 90
     env:
       REQUIRE_PEERS: "1"
     steps:
@@ -58,7 +63,7 @@ jobs:
       - if: github.event_name == 'schedule'
         run: |
           day=$(($(date +%s) / 86400))
-          TREE_SEED=$((day * 10001)) .ci/run --full
+          TREE_SEED=$((day * 10001)) .ci/run --full ${{ matrix.part }}
 
   # The bundled packages are among the root's devDependencies.
   audit:

@@ -128,7 +128,7 @@ const canRun = ([file, ...args]: readonly string[]) =>
   spawnSync(file, [...args, '--version']).status === 0 ||
   (file === 'deno' && spawnSync(file, ['--version']).status === 0);
 
-t.test('one scenario on each host', FULL_RUN_ONLY, async (t) => {
+t.test('one scenario on each host', async (t) => {
   const writes = writesOf(seeded(t));
   const plain = await runScenario(t, [process.execPath], writes);
   t.strictSame(plain.replies.filter((reply) => /^-|status:err/.test(`${reply}`)).map(String), []);

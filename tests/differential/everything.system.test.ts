@@ -18,7 +18,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { FULL_RUN_ONLY, IS_SEARCH, longRunSize, runSize } from '../helpers/long-run.js';
+import { IS_SEARCH, LONG_RUN_ONLY, QUARTER, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import { needReference, type RunningReference } from '../helpers/reference.js';
@@ -50,7 +50,7 @@ import { connect, type WireConnection } from '../helpers/wire.js';
 
 /** Also for the seeds that once failed, which may need all these requests to reach their bug. */
 const LARGE_COUNT = Number(process.env.COUNT ?? 20_000);
-const COUNT = Number(process.env.COUNT ?? runSize(longRunSize(3000, 8000), LARGE_COUNT));
+const COUNT = Number(process.env.COUNT ?? runSize(3000, LARGE_COUNT));
 const BATCH = 100;
 const MAX_REPORTED = 8;
 const REPORTED_BYTES = 300;
@@ -552,9 +552,10 @@ const VALKEY: Peer = {
   digest: (key) => ['DEBUG', 'DIGEST-VALUE', key],
 };
 
+const seed = process.env.SEED === undefined ? SEED + QUARTER : SEED;
 for (const peer of [VALKEY, REDIS]) {
-  t.test(`${COUNT} random requests get the replies of ${peer.name}, SEED=${SEED}`, (t) =>
-    compare(t, peer, SEED, COUNT),
+  t.test(`${COUNT} random requests get the replies of ${peer.name}, SEED=${seed}`, (t) =>
+    compare(t, peer, seed, COUNT),
   );
 }
 
@@ -583,7 +584,7 @@ const REGRESSIONS = [
 ] as const;
 
 for (const [peer, seed, what] of REGRESSIONS)
-  t.test(`a seed that ${what}`, FULL_RUN_ONLY, (t) => compare(t, peer, seed, LARGE_COUNT));
+  t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed, LARGE_COUNT));
 
 let selfTests = 0;
 

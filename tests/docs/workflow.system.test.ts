@@ -51,6 +51,11 @@ t.test('a release needs the tests and every build', async (t) => {
   t.strictSame([publish.needs, publish.if], [Object.keys(others), undefined]);
 });
 
+t.test('the daily run has a job for each part', async (t) => {
+  const parts = JSON.parse(/\[.*?\]/.exec(ci.jobs.all.strategy.matrix.part)[0]);
+  t.equal(`${parts.join(' ')}\n`, run(ROOT, process.execPath, 'scripts/test-parts.mjs'));
+});
+
 t.test('the hosted step for exec passes here', async (t) => {
   const step = ci.jobs.library.steps.find(({ name }) => name?.startsWith('exec'));
   const cwd = join(ROOT, step['working-directory']);

@@ -4,6 +4,11 @@ export const IS_LONG_RUN = IS_FULL_RUN || Boolean(process.env.LONG_RUN);
 /** Whether this run searches for old bugs: the full run, or a long run with a chosen seed, as under `--seeds`. */
 export const IS_SEARCH = IS_FULL_RUN || (IS_LONG_RUN && Boolean(process.env.TREE_SEED));
 
+/** The name of the part, if the full run has only one: see scripts/test-parts.mjs. */
+export const PART = process.env.FULL_RUN?.replace(/^1$/, '') || undefined;
+/** From 0 to 3. The runner derives it from the commit, so that successive long runs take other runs of the sweeps and comparisons. */
+export const QUARTER = IS_SEARCH ? 0 : Number(process.env.QUARTER ?? 0);
+
 /** Selects a number of seeds, rounds or keys. Only a search uses the large ones. */
 export function runSize<T>(usual: T, large: T, full = large): T {
   return IS_SEARCH ? longRunSize(usual, large, full) : usual;

@@ -10,7 +10,6 @@ import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
 import { type InProcessOptions, Redis as InProcessRedis } from 'valkey-ts/ioredis';
 import { startServer } from '../helpers/library.js';
-import { notUnderWine } from '../helpers/platform.js';
 
 const ADDRESS = 'cache.example:6379';
 const HOST = 'cache.example';
@@ -146,10 +145,7 @@ async function observe(port: number, host: string, scenario: Scenario): Promise<
 t.test('a redirected socket behaves like one of the network when its owner', async (t) => {
   const { port } = await startServer(t, { listen: true, addresses: [ADDRESS] });
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
-    const options = name.startsWith('has options')
-      ? notUnderWine('TCP keepalive before a connection')
-      : {};
-    await t.test(name, options, async (t) => {
+    await t.test(name, async (t) => {
       const usual = await observe(port, '127.0.0.1', scenario);
       t.ok(usual.length > 1);
       t.strictSame(await observe(6379, HOST, scenario), usual);

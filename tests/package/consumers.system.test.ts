@@ -171,11 +171,8 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     ['mocha', 'exec'],
   ] as const) {
     const runner = { flags, installed: path, kind };
-    const options = kind === 'vitest' ? {} : FULL_RUN_ONLY;
-    await t.test(`resets under ${kind}`, options, (t) => checkBoundaries(t, runner));
-    await t.test(`reports of ${kind} with ${setup}`, options, (t) =>
-      checkReports(t, runner, setup),
-    );
+    await t.test(`resets under ${kind}`, (t) => checkBoundaries(t, runner));
+    await t.test(`reports of ${kind} with ${setup}`, (t) => checkReports(t, runner, setup));
   }
 
   for (const project of readdirSync(CONSUMERS).filter((name) => !ALREADY_RUN.includes(name))) {

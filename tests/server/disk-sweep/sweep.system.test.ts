@@ -1,14 +1,14 @@
 /** One fault at each file call of each operation. `SWEEP=text` selects the runs whose names contain the text. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { IS_FULL_RUN } from '../../helpers/long-run.js';
+import { IS_FULL_RUN, QUARTER } from '../../helpers/long-run.js';
 import { runInThreads } from '../../helpers/threads.js';
 import { OPERATIONS } from './operations.js';
 import { appliesTo, FAULTS, type Outcome, type Run } from './trial.js';
 
 const { SWEEP } = process.env;
 /** The ordinary run takes every so many runs. A prime, so that successive calls get different faults. */
-const STRIDE = 73;
+const STRIDE = 293;
 const SHOWN_FINDINGS = 3;
 /** The runner's time limit applies to each test. */
 const PARTS = IS_FULL_RUN ? 8 : 1;
@@ -60,7 +60,7 @@ t.test('the runs that once failed still exist', { skip: SWEEP !== undefined }, a
 
 function isSelected(run: Run, i: number): boolean {
   if (SWEEP) return nameOf(run).includes(SWEEP);
-  return IS_FULL_RUN || i % STRIDE === 0 || ONCE_FAILED.includes(nameOf(run));
+  return IS_FULL_RUN || i % STRIDE === 73 * QUARTER || ONCE_FAILED.includes(nameOf(run));
 }
 
 for (let part = 0; part < PARTS; part++) {

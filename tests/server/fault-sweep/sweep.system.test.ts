@@ -1,7 +1,7 @@
 /** One fault at each moment of each operation. `SWEEP=text` selects the runs whose names contain the text. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { IS_FULL_RUN } from '../../helpers/long-run.js';
+import { IS_FULL_RUN, PART, QUARTER } from '../../helpers/long-run.js';
 import { runInThreads } from '../../helpers/threads.js';
 import { exceptionFor } from './exceptions.js';
 import { OPERATIONS } from './operations.js';
@@ -18,21 +18,19 @@ const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
 
-/** One run for each moment, except in the variants for timing: one that has found a bug, if there is one. */
+/** The runs that once failed, and one for every fourth moment, except in the variants for timing. */
 function sample(): Run[] {
-  const withoutCut = (name: string) => name.slice(0, name.lastIndexOf(','));
-  const failed = new Set(new Map(ONCE_FAILED.map((name) => [withoutCut(name), name])).values());
   const momentOf = ({ moment, operation }: Run) => `${operation} ${moment}`;
   const usual = RUNS.filter(({ operation }) => !OPERATIONS[operation].hasOnlyFailovers);
-  const picked = [...new Set(usual.map(momentOf))].map((moment, i) => {
-    const runs = RUNS.filter((run) => momentOf(run) === moment);
-    return runs.find(({ name }) => failed.has(name)) ?? runs[(i * STRIDE) % runs.length];
-  });
-  return RUNS.filter((run) => picked.includes(run));
+  const picked = [...Map.groupBy(usual, momentOf).values()]
+    .map((runs, i) => runs[(i * STRIDE) % runs.length])
+    .filter((_, i) => i % 4 === QUARTER);
+  return RUNS.filter((run) => picked.includes(run) || ONCE_FAILED.includes(run.name));
 }
 
-const runs =
-  SWEEP || IS_FULL_RUN ? RUNS.filter(({ name }) => name.includes(SWEEP ?? '')) : sample();
+const partOf = ({ operation }: Run) => (operation.includes('migration') ? 'migrations' : 'faults');
+const isChosen = (run: Run) => run.name.includes(SWEEP ?? '') && (!PART || partOf(run) === PART);
+const runs = SWEEP || IS_FULL_RUN ? RUNS.filter(isChosen) : sample();
 
 t.test('the runs that once failed still exist', async (t) => {
   t.strictSame(

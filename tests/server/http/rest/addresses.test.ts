@@ -5,10 +5,8 @@ import t from 'tap';
 import { createServer } from '../../../../in-process/index.js';
 import { ServerForTests } from '../../../../testkit/server-for-tests.js';
 import { closing } from '../../../helpers/closing.js';
-import { notUnderWine } from '../../../helpers/platform.js';
 import { freePort } from '../../../helpers/ports.js';
 
-const NEEDS_FETCH = notUnderWine('TCP keepalive before a connection');
 const DATABASE = 'https://db.invalid';
 
 async function start(t, options) {
@@ -25,7 +23,7 @@ for (const url of [DATABASE, 'http://db.invalid', 'https://db.invalid:8443']) {
     t.equal(await redis.get('name'), 'Ada');
     await redis.json.set('user', '$', { age: 36 });
     t.equal(await server.call('JSON.GET', 'user'), '{"age":36}');
-    await t.test('the port needs its token', NEEDS_FETCH, (t) =>
+    await t.test('the port needs its token', (t) =>
       t.rejects(clientOf(server.rest.url).ping(), /WRONGPASS/),
     );
   });
@@ -54,19 +52,15 @@ t.test('listenAt needs the option rest', async (t) => {
   t.throws(() => server.listenAt(DATABASE), /^Cannot serve REST at db.invalid: the option rest/);
 });
 
-t.test(
-  'after the last test REST stays, until another server needs its port',
-  NEEDS_FETCH,
-  async (t) => {
-    const rest = { port: await freePort(), token: 'of-production' };
-    const tests = new ServerForTests({ listen: false, addresses: DATABASE, rest, data: { n: 1 } });
-    await tests.begin();
-    tests.leave();
-    t.equal(await clientOf().incr('n'), 2);
-    t.equal(await clientOf(tests.server.rest.url).incr('n'), 3);
-    const next = await start(t, { addresses: DATABASE, rest });
-    t.equal(await clientOf().incr('n'), 1);
-    t.equal(await clientOf(next.rest.url).incr('n'), 2);
-    await tests.close();
-  },
-);
+t.test('after the last test REST stays, until another server needs its port', async (t) => {
+  const rest = { port: await freePort(), token: 'of-production' };
+  const tests = new ServerForTests({ listen: false, addresses: DATABASE, rest, data: { n: 1 } });
+  await tests.begin();
+  tests.leave();
+  t.equal(await clientOf().incr('n'), 2);
+  t.equal(await clientOf(tests.server.rest.url).incr('n'), 3);
+  const next = await start(t, { addresses: DATABASE, rest });
+  t.equal(await clientOf().incr('n'), 1);
+  t.equal(await clientOf(next.rest.url).incr('n'), 2);
+  await tests.close();
+});
