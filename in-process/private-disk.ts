@@ -14,6 +14,8 @@ import { forEachAbandoned } from '../server/persistence/stale-files.js';
 
 const NAME = /^valkey-ts-data-[0-9a-f]{24}$/;
 const NO_LOCK: DiskLock = { renew: () => true, release() {} };
+/** Where this thread has looked for abandoned directories. To test all locks for each server would take quadratic time. */
+let searched = '';
 
 export class PrivateDisk extends SystemDisk {
   readonly path = resolve(tmpdir(), `valkey-ts-data-${randomBytes(12).toString('hex')}`);
@@ -66,7 +68,8 @@ export class PrivateDisk extends SystemDisk {
     mkdirSync(parent, { mode: 0o700, recursive: true });
     // Test runners kill their workers, which then cannot clean up. The parent may forbid listing, and still be writable.
     const remove = (name: string): void => removeDirectory(join(parent, name));
-    orElse(undefined, () => forEachAbandoned(this, parent, NAME, remove));
+    if (searched !== parent) orElse(undefined, () => forEachAbandoned(this, parent, NAME, remove));
+    searched = parent;
     // Where no lock can be taken, nobody deletes the directory as abandoned either.
     orElse(null, () => this.lock(parent, basename(this.path)));
     mkdirSync(this.path, { mode: 0o700 });

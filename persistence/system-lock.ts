@@ -19,11 +19,13 @@ const { accessSync, closeSync, openSync, statSync, unlinkSync } = fs;
 
 /** Others hold a part of the lock for some microseconds, while they test it or try to take it. */
 const MAX_ATTEMPTS = 200;
+/** SQLite's limit. */
+const MAX_PATH_BYTES = 504;
 const READ = 'SELECT count(*) FROM sqlite_schema';
 const LOCK_NAME = /^\.valkey-ts-(.+)\.lock$/;
 
 function lockPath(directory: string, name: string): string {
-  const safe = /^[\w.-]{1,200}$/.test(name) ? name : hash('sha256', name);
+  const safe = /^[\w.-]{1,80}$/.test(name) ? name : hash('sha256', name);
   return join(directory, `.valkey-ts-${safe}.lock`);
 }
 
@@ -33,6 +35,8 @@ export const lockedName = (fileName: string): string => LOCK_NAME.exec(fileName)
 /** See `Disk.lock`. */
 export function takeLock(directory: string, name: string): DiskLock | null {
   const path = lockPath(directory, name);
+  if (Buffer.byteLength(path) > MAX_PATH_BYTES)
+    throw Object.assign(new Error('The path is too long for a lock'), { code: 'ENAMETOOLONG' });
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const lock = tryLock(path);
     if (lock !== null || isLocked(directory, name)) return lock;

@@ -416,6 +416,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'datatypes/store/assembler.ts',
     'in-process/connection/claimed-addresses.ts',
     'in-process/connection/test-file.ts',
+    'in-process/private-disk.ts',
     'in-process/web-ports.ts',
     'persistence/project/small-files.ts',
     'redirect/address-guard.ts',

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { runningUp } from '../../testkit/project/development.js';
 import { freePort, freePorts } from '../helpers/ports.js';
 import { exec, needsOwnNetwork, OWN_NETWORK, project, VALKEY_TS } from '../helpers/project.js';
 
@@ -113,6 +114,17 @@ t.test('a cluster, a Sentinel and a server without a local address survive a cra
       t.equal(await ask(...address, 'incr', key), count);
     await stop('SIGKILL');
   }
+});
+
+t.test('its lock says whether it runs, and not its process ID', async (t) => {
+  const { cwd, start, write } = await projectWith(t, {});
+  const { stop } = await start();
+  const record = runningUp(cwd);
+  write('.valkey/up.json', { ...record, pid: 2 ** 22 + 1 });
+  t.strictSame(runningUp(cwd).addresses, record.addresses);
+  await stop('SIGKILL');
+  write('.valkey/up.json', { ...record, pid: process.pid });
+  t.equal(runningUp(cwd), undefined);
 });
 
 t.test('tests neither see nor change its data', async (t) => {

@@ -1,6 +1,6 @@
 /** The lock of data files, between connections of one process and between processes. */
 import { execFile, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
@@ -30,6 +30,16 @@ for (const name of ['a', 'a name/with * \xff', 'x'.repeat(255)]) {
     t.strictSame(readdirSync(directory), []);
   });
 }
+
+t.test('a directory may have a path of 400 bytes', async (t) => {
+  const parent = join(realpathSync(temporaryFolder(t)), 'x'.repeat(200), 'x');
+  const directory = parent.padEnd(400, 'x');
+  const deeper = join(directory, 'x'.repeat(100));
+  mkdirSync(deeper, { recursive: true });
+  takeLock(directory, 'a'.repeat(80)).release();
+  t.throws(() => takeLock(deeper, 'a'), { code: 'ENAMETOOLONG' });
+  t.strictSame(readdirSync(deeper), []);
+});
 
 t.test('the lock of a process that is killed is free', async (t) => {
   const directory = temporaryFolder(t);
