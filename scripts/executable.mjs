@@ -64,7 +64,7 @@ function checkNode(command) {
   }
   const [path, version] = facts;
   const { engines } = JSON.parse(readFileSync('package.json', 'utf8'));
-  if (Number.parseInt(version, 10) < Number(engines.node.slice('>='.length)))
+  if (version.localeCompare(engines.node.slice('>='.length), 'en', { numeric: true }) < 0)
     throw new Refused(`it needs Node ${engines.node}, but ${path} is ${version}`);
   if (!readFileSync(path).includes(`${FUSE}:0`)) {
     throw new Refused(

@@ -1,4 +1,5 @@
 # An image with the valkey-ts executable. Build it from a clone of the repository: see docs/running.md.
+# It needs Node 26.6 or later: `docker build --pull` replaces an older image.
 FROM node:26-slim AS build
 WORKDIR /source
 COPY . .

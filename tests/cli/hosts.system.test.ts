@@ -255,8 +255,8 @@ t.test(
   NEEDS_OLDER_NODE,
   async (t) => {
     const run = (...args) => spawnSync(OLDER_NODE, args, { encoding: 'utf8', env: {} });
-    const major = MANIFEST.engines.node.slice('>='.length);
-    const reason = `valkey-ts needs Node ${major} or later, but this is Node ${run('-v').stdout.slice(1)}`;
+    const oldest = MANIFEST.engines.node.slice('>='.length);
+    const reason = `valkey-ts needs Node ${oldest} or later, but this is Node ${run('-v').stdout.slice(1)}`;
     for (const args of [[], ['--shards', '1'], ['exec', 'true'], ['--check-rdb', 'dump.rdb']])
       t.matchStrict(run(join(ROOT, 'dist/bundle/main.js'), ...args), { status: 1, stderr: reason });
     for (const name of ['createServer', 'createCluster']) {

@@ -82,7 +82,8 @@ t.test('A Node that cannot be used is refused with the reason', async (t) => {
   t.match(refusalOf('--node', '/usr/bin/true'), /^Cannot make the executable: \S+ is no Node/);
   t.match(refusalOf('--nod', 'x'), /Unknown option '--nod'.*--node FILE/s);
   const { OLDER_NODE = '' } = process.env;
-  if (existsSync(OLDER_NODE)) t.match(refusalOf('--node', OLDER_NODE), /it needs Node >=26, but/);
+  if (existsSync(OLDER_NODE))
+    t.match(refusalOf('--node', OLDER_NODE), /it needs Node >=26\.6, but/);
   // Like the launcher of a shared library, this file does not contain Node's code.
   const launcher = join(temporaryFolder(t), 'node');
   const facts = JSON.stringify(['/usr/bin/true', process.versions.node]);
