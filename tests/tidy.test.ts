@@ -131,7 +131,7 @@ const ENGINE: Layer[] = [
   ['server/scripting', '`EVAL`, `FUNCTION` and the debugger'],
   'server/scripting/debugger',
   ['server/network', 'sockets and turns'],
-  ['server/io-threads', 'threads that accept, read and write'],
+  ['server/io-threads', 'threads that read and write sockets'],
   ['server', 'the parts of a server in `server.ts`, and its sequences in `lifecycle.ts`'],
   [
     'server/startup',
@@ -427,6 +427,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'runtime/fatal-signals.ts',
     'runtime/heap.ts',
     'scripting/compiler/compiled-chunks.ts',
+    'server/context/sockets.ts',
     'testkit/containers/instance.ts',
     'testkit/described-servers.ts',
     'testkit/loading/engine.ts',

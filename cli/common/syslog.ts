@@ -2,15 +2,15 @@
  * `syslog-enabled yes`. Node cannot open a Unix datagram socket, so messages go to the standard input of one `logger`
  * process. `LogOutput` buffers them while that is stalled, and its retries restart one that has died.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, writeSync } from 'node:fs';
+import { type ChildProcess, type IOType, spawn, spawnSync } from 'node:child_process';
+import { closeSync, existsSync, openSync, writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import { codeOf } from '../../runtime/thrown.js';
 import type { ConfigValues } from '../../server/config/parameters/table.js';
-import { descriptorOf } from '../../server/context/sockets.js';
+import { descriptorOf, inheritableSockets } from '../../server/context/sockets.js';
 import type { LevelSink, LogLevel } from '../../server/log/log.js';
 import { LogOutput } from '../../server/log/output.js';
 
@@ -111,11 +111,7 @@ class Syslog implements LevelSink {
     this.restartDelayMs = Math.min(this.restartDelayMs * 2 || FIRST_RESTART_MS, LAST_RESTART_MS);
     const tag = `${fromByteString(settings.syslogIdent)}[${process.pid}]`;
     const args = ['-t', tag, '-p', `${settings.syslogFacility}.notice`];
-    // Detached, so that Ctrl-C does not end it before the server's last messages. It exits when its input ends.
-    const logger = spawn(PROGRAM, this.hasLevels ? [...args, ...LEVEL_OPTIONS] : args, {
-      detached: true,
-      stdio: ['pipe', 'ignore', 'ignore'],
-    });
+    const logger = spawnLogger(this.hasLevels ? [...args, ...LEVEL_OPTIONS] : args);
     const ended = (reason: string): void =>
       warn(`The program '${PROGRAM}' for syslog has ended (${reason}), and will be restarted.`);
     logger.on('error', (error) => ended(systemErrorText(error)));
@@ -123,6 +119,24 @@ class Syslog implements LevelSink {
     logger.stdin?.on('error', () => {});
     logger.unref();
     return logger;
+  }
+}
+
+/** Detached, so that Ctrl-C does not end it before the server's last messages. It exits when its input ends. */
+function spawnLogger(args: readonly string[]): ChildProcess {
+  const stdio: (IOType | number)[] = ['pipe', 'ignore', 'ignore'];
+  const sockets = inheritableSockets().filter((one) => one >= stdio.length);
+  if (sockets.length === 0) return spawn(PROGRAM, args, { detached: true, stdio });
+  // After the standard streams, 'ignore' closes nothing, so each socket is replaced.
+  const nothing = openSync('/dev/null', 'r');
+  try {
+    for (const one of sockets) stdio[one] = nothing;
+    return spawn(PROGRAM, args, {
+      detached: true,
+      stdio: Array.from(stdio, (one) => one ?? 'ignore'),
+    });
+  } finally {
+    closeSync(nothing);
   }
 }
 

@@ -7,16 +7,12 @@ import type { ConfigValues } from './parameters/table.js';
 
 /** File descriptors that the server needs besides those of its clients. */
 const RESERVED_FILES = 32;
-/**
- * The descriptors of an I/O thread, besides its listening sockets: its event loop, and the channel to a child for a
- * moment.
- */
+/** The descriptors of an I/O thread's event loop, and some for connections on their way to it. */
 const THREAD_FILES = 10;
 
 /** Descriptors that clients must leave free, or a save would fail when all of them are connected. */
-function reservedFiles({ ioThreads, bind, port, tlsPort }: ConfigValues): number {
-  const sockets = bind.length * [port, tlsPort].filter((one) => one !== 0).length;
-  return RESERVED_FILES + (ioThreads - 1) * (THREAD_FILES + sockets);
+function reservedFiles({ ioThreads }: ConfigValues): number {
+  return RESERVED_FILES + (ioThreads - 1) * THREAD_FILES;
 }
 
 interface WarningLog {

@@ -3,8 +3,10 @@
  *
  * This is the only file that knows the handle behind a socket. In runtimes without such handles, the streams are used.
  */
-import { readSync, writeSync, writevSync } from 'node:fs';
+import { fstatSync, readdirSync, readSync, writeSync, writevSync } from 'node:fs';
 import net from 'node:net';
+import type { Worker } from 'node:worker_threads';
+import { orElse } from '../../runtime/probes.js';
 
 /** Below every system's limit for one `writev`. */
 const MAX_PARTS = 512;
@@ -17,6 +19,7 @@ interface SocketHandle {
   readonly _parent?: SocketHandle;
   /** Makes the handle read into a given buffer. */
   useUserBuffer?(buffer: Buffer): void;
+  close(): void;
   bind?(ip: string, port: number): number;
   bind6?(ip: string, port: number, flags: number): number;
 }
@@ -26,14 +29,35 @@ interface WithHandle {
 }
 
 /** Returns the handle of a socket; null if it is closed, or the runtime has no such handles. */
-export function handleOf(socket: net.Socket | net.Server): SocketHandle | null {
+export function handleOf(socket: net.Socket): SocketHandle | null {
   const { _handle: handle } = socket as unknown as WithHandle;
   return handle?.useUserBuffer === undefined ? null : handle;
 }
 
 /** The file descriptor of a socket; -1 if it is closed, or the runtime does not tell. */
-export function descriptorOf(socket: net.Socket | net.Server): number {
+export function descriptorOf(socket: net.Socket): number {
   return handleOf(socket)?.fd ?? -1;
+}
+
+let hasTransferred = false;
+
+/** Moves a socket that nobody has read to another thread, as part of a message. If that fails, the socket is closed. */
+export function transferSocket(socket: net.Socket, worker: Worker, message: object): void {
+  const handle = handleOf(socket);
+  hasTransferred = true;
+  worker.postMessage(message, [socket]);
+  // Node sends a copy of the descriptor. If none is free, it drops the message silently, and leaves the handle open.
+  if ((handle?.fd ?? -1) >= 0) handle?.close();
+}
+
+/**
+ * The descriptors to hide from a child process. Node does not mark a transferred socket as close-on-exec, so the child would
+ * keep its connection open.
+ */
+export function inheritableSockets(): number[] {
+  if (!hasTransferred) return [];
+  const descriptors = orElse([], () => readdirSync('/dev/fd')).map(Number);
+  return descriptors.filter((one) => orElse(false, () => fstatSync(one).isSocket()));
 }
 
 /** The bytes of the running write that the system has not taken yet; 0 if the runtime does not tell. */

@@ -34,7 +34,13 @@ const FEW_CONNECTIONS = 128;
 /** The heap that a connection takes, with its client. */
 const CONNECTION_BYTES = 8192;
 
-/** A connection that another thread has accepted, reads and writes. It came by TCP. */
+/** Other threads, which read and write connections in place of this one. */
+export interface ServingThreads {
+  /** Moves a TCP connection that nobody has read to a thread. Returns false if none runs. */
+  take(accepted: net.Socket, isSecure: boolean): boolean;
+}
+
+/** A connection that another thread reads and writes. It came by TCP. */
 export interface ThreadedConnection extends Transport {
   /** Null with TLS before the end of the handshake, and when nobody was let in. */
   client: Client | null;
@@ -69,7 +75,9 @@ export interface ConnectionsParts {
 }
 
 export class Connections {
-  /** Handles the events of connections that I/O threads have accepted. */
+  /** Null when this thread serves all connections. */
+  threads: ServingThreads | null = null;
+  /** Handles the events of the connections that `threads` have taken. */
   readonly inThreads: ThreadedConnectionEvents = {
     accepted: (connection) => this.attempt(connection, () => this.acceptInThread(connection)),
     secured: (connection, names) =>
@@ -108,6 +116,7 @@ export class Connections {
   accept(accepted: net.Socket, path: string): void {
     this.parts.turns.roundRobin.noteAccepted(this.context.config.values.maxNewConnectionsPerCycle);
     this.attempt(accepted, () => {
+      if (path === '' && this.threads?.take(accepted, false)) return;
       this.logAccepted(path === '' ? peerOf(accepted) : `connection to ${path}`);
       const refused = this.refuseClient(path === '' ? accepted.remoteAddress : LOCAL);
       if (refused === null) this.serve(accepted, path);
@@ -120,6 +129,7 @@ export class Connections {
     const { maxNewTlsConnectionsPerCycle } = this.context.config.values;
     this.parts.turns.roundRobin.noteAccepted(maxNewTlsConnectionsPerCycle);
     this.attempt(accepted, () => {
+      if (this.threads?.take(accepted, true)) return;
       this.logAccepted(peerOf(accepted));
       if (this.isFull) return this.refuseHandshake(accepted);
       this.countUntilClosed(accepted);

@@ -1,6 +1,14 @@
 /** What the server inherits from whoever starts it: working directory, user, environment and its own path. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { freePort } from '../helpers/ports.js';
@@ -9,10 +17,11 @@ import {
   programCommand,
   startCommand,
   startProgram,
+  startServing,
   temporaryFolder,
 } from '../helpers/program.js';
 import { until } from '../helpers/until.js';
-import { ask } from '../helpers/wire.js';
+import { ask, connect } from '../helpers/wire.js';
 
 const READY = 'Ready to accept connections';
 const notRoot = process.getuid() !== 0 && 'needs root, to run as another user';
@@ -77,6 +86,28 @@ t.test('I/O threads start after the program was replaced or deleted', async (t) 
   t.equal(await ask(second, 'CONFIG', 'SET', 'io-threads', '2'), '+OK\r\n');
   await untilThreadReads(second);
 });
+
+t.test(
+  'a connection is closed if no descriptor is free to pass it to an I/O thread',
+  { skip: spawnSync('prlimit', ['--version']).status !== 0 && 'it needs prlimit' },
+  async (t) => {
+    const { port, program } = await startServing(t, ['--io-threads', '2']);
+    const first = await connect(port);
+    t.teardown(() => first.close());
+    await first.send(['PING']);
+    const { pid } = program.process;
+    const limit = (count: number) =>
+      execFileSync('prlimit', [`--pid=${pid}`, `--nofile=${count}:`]);
+    const used = readdirSync(`/proc/${pid}/fd`);
+    let lowestFree = 0;
+    while (used.includes(`${lowestFree}`)) lowestFree++;
+    limit(lowestFree + 1);
+    await (await connect(port)).closed();
+    limit(lowestFree + 100);
+    t.equal(await ask(port, 'PING'), '+PONG\r\n');
+    t.equal(`${await first.send(['PING'])}`, '+PONG\r\n');
+  },
+);
 
 t.test('a server without data runs the first command that reaches its port', async (t) => {
   const dir = temporaryFolder(t);

@@ -75,7 +75,7 @@ t.test('I/O threads get their descriptors before the clients do', async (t) => {
   const config = new Config();
   config.load('io-threads', ['5']);
   reduceMaxClients(config, 1000, startLog());
-  t.equal(config.values.maxclients, 1000 - 32 - 4 * 12);
+  t.equal(config.values.maxclients, 1000 - 32 - 4 * 10);
   refuseTooManyClients(config, () => 1000);
-  t.match(config.set([['maxclients', '921']])?.message, /try with 920$/);
+  t.match(config.set([['maxclients', '929']])?.message, /try with 928$/);
 });

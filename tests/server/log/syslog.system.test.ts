@@ -1,12 +1,12 @@
 /** `syslog-enabled`, with the system's logger and a /dev/log of the test's own. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { onOwnHost } from '../../helpers/own-host.js';
 import { programCommand, startCommand, temporaryFolder } from '../../helpers/program.js';
 import { until } from '../../helpers/until.js';
-import { ask } from '../../helpers/wire.js';
+import { ask, connect } from '../../helpers/wire.js';
 
 const RECEIVER = `import socket
 log = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -94,6 +94,21 @@ await onOwnHost(t, import.meta.url, () => {
     program.process.kill('SIGTERM');
     await receiver.says('ready to exit');
     t.equal((await program.ended()).code, 0);
+  });
+
+  t.test('a new logger does not keep the connections of I/O threads open', { skip }, async (t) => {
+    const receiver = await startReceiver(t);
+    const program = launch(t, ['--logfile', '/dev/null', '--io-threads', '2']);
+    await receiver.says('Ready to accept');
+    const wire = await connect(6379);
+    await wire.send(['PING']);
+    process.kill(loggerOf(program), 'SIGKILL');
+    await receiver.says('has ended (exit SIGKILL)');
+    const fds = `/proc/${loggerOf(program)}/fd`;
+    const [, fd] = / fd=(\d+) /.exec(`${await wire.send(['CLIENT', 'INFO'])}`);
+    t.equal(readlinkSync(join(fds, fd)), '/dev/null');
+    t.equal(await ask(6379, 'CLIENT', 'KILL', 'TYPE', 'normal'), ':1\r\n');
+    await wire.closed();
   });
 
   t.test('the supervisor of --shards and its nodes log too', { skip }, async (t) => {
