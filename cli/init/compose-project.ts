@@ -163,9 +163,7 @@ export class ComposeProject {
   }
 
   private documentsOf(path: string): YamlMap[] {
-    const documents = this.files.get(path) ?? readYamlDocuments(path, readSmallFile(path));
-    this.files.set(path, documents);
-    return documents;
+    return this.files.getOrInsertComputed(path, () => readYamlDocuments(path, readSmallFile(path)));
   }
 }
 

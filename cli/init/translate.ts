@@ -126,7 +126,7 @@ function notesOf(
       ? ['not recognized as a Redis or Valkey server']
       : [];
     for (const note of servers.has(service) ? service.notes : skipped)
-      names.set(note, [...(names.get(note) ?? []), service.name]);
+      names.getOrInsert(note, []).push(service.name);
   }
   return [...names].map(([note, services]) => `${services.join(', ')}: ${note}`);
 }

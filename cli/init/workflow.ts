@@ -29,8 +29,7 @@ export function workflowServices(workflow: YamlMap): Map<string, WorkflowService
   for (const [id, job] of Object.entries(asMap(workflow.jobs))) {
     for (const [name, given] of Object.entries(asMap(asMap(job).services))) {
       const service = serviceOf(given, asMap(job), workflow);
-      const first = services.get(name) ?? service;
-      services.set(name, first);
+      const first = services.getOrInsert(name, service);
       if (first !== service && JSON.stringify(first.value) !== JSON.stringify(service.value))
         first.notes.push(`its other definition in the job ${id}`);
     }

@@ -44,13 +44,7 @@ export class KeyTable<T extends TableKey> {
   /** Adds an item. The table must not have one for the same key. */
   add(item: T): void {
     const { database } = item;
-    let items = this.databases.get(database);
-    if (items === undefined) {
-      const { hash } = database.keyspace;
-      items = new BytesMap((bytes, start, end) => hash.hash(bytes, start, end));
-      this.databases.set(database, items);
-    }
-    items.add(item.key, item, item.hash);
+    this.databases.getOrInsertComputed(database, newItems<T>).add(item.key, item, item.hash);
     this.size++;
     database.keyspace.arena.outsideBytes += ITEM_BYTES + item.key.length;
   }
@@ -75,4 +69,8 @@ export class KeyTable<T extends TableKey> {
   itemsIn(database: Database): T[] {
     return [...(this.databases.get(database)?.values() ?? [])];
   }
+}
+
+function newItems<T extends object>({ keyspace: { hash } }: Database): BytesMap<T> {
+  return new BytesMap((bytes, start, end) => hash.hash(bytes, start, end));
 }

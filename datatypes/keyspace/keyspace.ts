@@ -187,11 +187,7 @@ export class Keyspace {
   singleton<T extends object>(maker: new () => T): T {
     // Most requests need the same one as the request before.
     if (maker === this.lastOwned.maker) return this.lastOwned.instance as T;
-    let instance = this.owned.get(maker);
-    if (instance === undefined) {
-      instance = new maker();
-      this.owned.set(maker, instance);
-    }
+    const instance = this.owned.getOrInsertComputed(maker, construct);
     this.lastOwned.maker = maker;
     this.lastOwned.instance = instance;
     return instance as T;
@@ -282,3 +278,5 @@ export class Keyspace {
     }
   }
 }
+
+const construct = (maker: new () => object): object => new maker();

@@ -101,9 +101,7 @@ class Deletion {
     if (!group.pending.seek(id, pendingPlace)) return false;
     group.drop(pendingPlace, id);
     const name = Buffer.from(group.name).toString('latin1');
-    const ids = this.acknowledged.get(name) ?? new ArgumentList();
-    ids.push(this.idAt);
-    this.acknowledged.set(name, ids);
+    this.acknowledged.getOrInsertComputed(name, newArgumentList).push(this.idAt);
     this.changes++;
     return true;
   }
@@ -205,3 +203,5 @@ export const xackdel = command(
   },
   (call) => deleteEntries(call, 2),
 );
+
+const newArgumentList = () => new ArgumentList();

@@ -25,9 +25,7 @@ export class Loopback {
   }
 
   static of(server: Server): Loopback {
-    const loopback = LOOPBACKS.get(server) ?? new Loopback(server);
-    LOOPBACKS.set(server, loopback);
-    return loopback;
+    return LOOPBACKS.getOrInsertComputed(server, () => new Loopback(server));
   }
 
   /** Whether everything that was written has arrived. */

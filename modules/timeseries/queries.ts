@@ -241,9 +241,7 @@ function reduce(
   for (const match of members) {
     query.forEachRow(match, (time, [value = NaN]) => {
       heap.reserve(GROUP_ROW_BYTES);
-      const bucket = buckets.get(time) ?? new Bucket();
-      bucket.add({ time, value });
-      buckets.set(time, bucket);
+      buckets.getOrInsertComputed(time, newBucket).add({ time, value });
     });
   }
   const times = Float64Array.from(buckets.keys()).sort();
@@ -254,3 +252,5 @@ function reduce(
     visit(time, [reducer === 'sum' && bucket.count === 0 ? NaN : REDUCERS[reducer](bucket)]);
   }
 }
+
+const newBucket = () => new Bucket();

@@ -53,9 +53,7 @@ class LongKeys {
       return text;
     }
     const digest = digestOf(text);
-    const standIn = this.standIns.get(digest) ?? new StandIn(text, digest);
-    this.standIns.set(digest, standIn);
-    return standIn;
+    return this.standIns.getOrInsertComputed(digest, () => new StandIn(text, digest));
   }
 
   delete(key: string | StandIn): void {
@@ -91,6 +89,20 @@ export class TextMap<K, V> extends Map<K, V> {
     if (!isLong(key)) return super.set(key, value);
     this.long ??= new LongKeys();
     return super.set(this.long.findOrAdd(key) as K, value);
+  }
+
+  override getOrInsert(key: K, value: V): V {
+    if (!isLong(key)) return super.getOrInsert(key, value);
+    return this.getOrInsertComputed(key, () => value);
+  }
+
+  override getOrInsertComputed(key: K, compute: (key: K) => V): V {
+    if (!isLong(key)) return super.getOrInsertComputed(key, compute);
+    const stored = this.stored(key);
+    if (super.has(stored)) return super.get(stored) as V;
+    const value = compute(key);
+    this.set(key, value);
+    return value;
   }
 
   override delete(key: K): boolean {

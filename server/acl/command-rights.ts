@@ -163,7 +163,6 @@ export class CommandRights {
     if (entry.subcommands !== null) throw new InvalidRule(RuleFault.unknownCommand);
     // A blank or line end in the argument would become a rule or a user of its own in a saved file.
     if (hasBlanks(name)) throw new InvalidRule(RuleFault.syntax);
-    const words = this.firstArguments.get(entry.id) ?? new TextSet();
-    this.firstArguments.set(entry.id, words.add(name.slice(bar + 1)));
+    this.firstArguments.getOrInsertComputed(entry.id, () => new TextSet()).add(name.slice(bar + 1));
   }
 }

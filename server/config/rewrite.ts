@@ -137,9 +137,7 @@ class ConfigLines {
     const name = line === '' || isComment(line) ? undefined : nameOf(line, this.keptNames);
     this.lines.push(name === null ? `# ??? ${line}` : line);
     if (!name || this.keptNames.includes(name)) return;
-    const indexes = this.reusable.get(name);
-    if (indexes) indexes.push(index);
-    else this.reusable.set(name, [index]);
+    this.reusable.getOrInsert(name, []).push(index);
   }
 }
 

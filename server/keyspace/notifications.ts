@@ -51,12 +51,7 @@ export class Notifications {
   }
 
   private nameOf(event: string): Uint8Array {
-    let name = this.names.get(event);
-    if (name === undefined) {
-      name = ownText(event, 'latin1');
-      this.names.set(event, name);
-    }
-    return name;
+    return this.names.getOrInsertComputed(event, bytesOfName);
   }
 }
 
@@ -66,3 +61,5 @@ function channel(prefix: Uint8Array, about: Uint8Array): Uint8Array {
   copyBytes(about, 0, about.length, bytes, prefix.length);
   return bytes;
 }
+
+const bytesOfName = (event: string) => ownText(event, 'latin1');

@@ -19,11 +19,7 @@ interface Rendering {
 export function cachedTemplate(): TemplateTag {
   const renderings = new Map<TemplateStringsArray, Rendering>();
   return (texts, ...values) => {
-    let last = renderings.get(texts);
-    if (last === undefined) {
-      last = { values: [], parts: [...texts], result: texts.join('') };
-      renderings.set(texts, last);
-    }
+    const last = renderings.getOrInsertComputed(texts, withoutValues);
     let hasChanged = false;
     for (let i = 0; i < values.length; i++) {
       if (values[i] === last.values[i]) continue;
@@ -36,4 +32,8 @@ export function cachedTemplate(): TemplateTag {
     }
     return last.result;
   };
+}
+
+function withoutValues(texts: TemplateStringsArray): Rendering {
+  return { values: [], parts: [...texts], result: texts.join('') };
 }

@@ -52,11 +52,7 @@ export class LatencyMonitor {
   note(event: string, ms: number): void {
     const threshold = this.values.latencyMonitorThreshold;
     if (threshold === 0 || ms < threshold) return;
-    let found = this.events.get(event);
-    if (found === undefined) {
-      found = new LatencyEvent();
-      this.events.set(event, found);
-    }
+    const found = this.events.getOrInsertComputed(event, newEvent);
     found.add(Math.floor(this.now() / 1000), Math.floor(ms));
   }
 
@@ -68,3 +64,5 @@ export class LatencyMonitor {
     return size;
   }
 }
+
+const newEvent = () => new LatencyEvent();

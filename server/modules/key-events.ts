@@ -76,9 +76,7 @@ export class KeyEvents implements DatabaseListener {
 
   private note(database: Database, key: Uint8Array, isRetimed: boolean): void {
     if (!this.isWatched(database, key)) return;
-    const keys = this.changed.get(database) ?? new ChangedKeys();
-    keys.add(key, isRetimed);
-    this.changed.set(database, keys);
+    this.changed.getOrInsertComputed(database, newChangedKeys).add(key, isRetimed);
     this.context.effects.notifyAtUnitEnd();
   }
 
@@ -133,3 +131,5 @@ export class KeyEvents implements DatabaseListener {
     for (const state of this.states) this.context.attempt('in a module', () => call(state));
   }
 }
+
+const newChangedKeys = () => new ChangedKeys();

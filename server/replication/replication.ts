@@ -174,9 +174,7 @@ export class Replication implements ReplicasHost {
 
   /** The REPLCONF options of a client, created on first use. */
   replconfOf(client: Client): Replconf {
-    const replconf = this.replconfs.get(client) ?? newReplconf();
-    this.replconfs.set(client, replconf);
-    return replconf;
+    return this.replconfs.getOrInsertComputed(client, newReplconf);
   }
 
   /** Whether the client has begun the handshake of a replica. */

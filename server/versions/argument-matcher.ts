@@ -77,8 +77,7 @@ export class ArgumentMatcher {
   /** Matches a list of arguments, beginning at the word `start`. */
   match(args: readonly ArgumentSpec[], start: number): void {
     this.at = start;
-    const steps = this.cache.get(args) ?? stepsOf(args);
-    this.cache.set(args, steps);
+    const steps = this.cache.getOrInsertComputed(args, stepsOf);
     // Adjacent lists, such as the keys and IDs of XREAD, have the same length.
     if (args.length > 1 && args.every(({ multiple }) => multiple)) {
       this.count = (this.words.argc - start) / args.length;

@@ -32,6 +32,20 @@ t.test('TextMap and TextSet agree with a Map, also in their order', async (t) =>
   }
 });
 
+t.test('getOrInsert and getOrInsertComputed handle long keys like set', async (t) => {
+  const keys = ['a', ...LONG];
+  for (const insert of [
+    (map, key, value) => map.getOrInsert(key, value),
+    (map, key, value) => map.getOrInsertComputed(key, (given) => given === key && value),
+  ]) {
+    const map = new TextMap();
+    t.ok(keys.every((key, i) => insert(map, key, i) === i));
+    t.ok(keys.every((key, i) => insert(map, key, -1) === i && map.get(key) === i));
+    t.ok([...map.keys()].every((key, i) => key === keys[i]));
+    t.equal([...Map.prototype.keys.call(map)].filter((key) => LONG.includes(key)).length, 8);
+  }
+});
+
 t.test('V8 gets few long keys of one length', async (t) => {
   const [names, table] = [new NameMap(), new Table()];
   for (const [i, key] of LONG.entries()) for (const one of [names, table]) one.set(key, i);

@@ -39,9 +39,7 @@ export class Definitions {
   }
 
   wordsOf(schema: Schema): readonly string[] {
-    const words = this.words.get(schema) ?? schemaWords(schema);
-    this.words.set(schema, words);
-    return words;
+    return this.words.getOrInsertComputed(schema, schemaWords);
   }
 
   /** Whether the node has carried out an entry, or never will. */

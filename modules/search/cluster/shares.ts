@@ -56,9 +56,7 @@ export function sharesOf(state: ClusterState, slots: readonly SlotRange[], from 
     for (let slot = first; slot <= last;) {
       const owner = state.slots.ownerOf(slot);
       const end = endOfRun(owner?.slots ?? state.slots.owned, slot, owner !== null, last + 1);
-      const ranges = byOwner.get(owner?.id ?? '') ?? [];
-      byOwner.set(owner?.id ?? '', ranges);
-      ranges.push([slot, end - 1]);
+      byOwner.getOrInsert(owner?.id ?? '', []).push([slot, end - 1]);
       slot = end;
     }
   }

@@ -59,9 +59,7 @@ export class Registry {
   }
 
   private catalog(database: Database): DatabaseIndexes {
-    const catalog = this.catalogs.get(database) ?? new DatabaseIndexes();
-    this.catalogs.set(database, catalog);
-    return catalog;
+    return this.catalogs.getOrInsertComputed(database, newCatalog);
   }
 
   get all(): SearchIndex[] {
@@ -224,3 +222,5 @@ export class Registry {
     for (const index of ofOther.indexes.values()) index.database = one;
   }
 }
+
+const newCatalog = () => new DatabaseIndexes();

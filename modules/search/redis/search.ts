@@ -117,7 +117,7 @@ function highlighter(
         textIndex,
         term.form === 'stemmed' && !isStemmed ? { ...term, form: 'exact' } : term,
       );
-      tests.set(identifier, [...(tests.get(identifier) ?? []), test]);
+      tests.getOrInsert(identifier, []).push(test);
     }
   }
   return (identifier, text) => {

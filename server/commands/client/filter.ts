@@ -157,8 +157,7 @@ function own(table: Readonly<Record<string, Reader>>, name: string): Reader | un
 
 /** Reads the IDs after ID or NOT-ID. A repeated option adds to them. Returns the index of the next option. */
 function readIds(call: ServerCall, from: number, filter: ClientFilter, option: string): number {
-  const ids = filter.ids.get(option) ?? new Set();
-  filter.ids.set(option, ids);
+  const ids = filter.ids.getOrInsert(option, new Set());
   let i = from;
   for (; i < call.argc; i++) {
     const id = parseBigInt64(call.buffer, call.start(i), call.end(i));

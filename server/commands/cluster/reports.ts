@@ -97,10 +97,7 @@ export function replyShards(call: ServerCall, state: ClusterState): void {
   const { reply } = call;
   const shards = new Map<string, ClusterNode[]>();
   for (const node of state.nodes) {
-    if (node.isInHandshake) continue;
-    const shard = shards.get(node.shardId);
-    if (shard === undefined) shards.set(node.shardId, [node]);
-    else shard.push(node);
+    if (!node.isInHandshake) shards.getOrInsert(node.shardId, []).push(node);
   }
   reply.array(shards.size);
   for (const [id, nodes] of shards) {

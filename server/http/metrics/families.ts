@@ -61,9 +61,7 @@ export class Families {
   }
 
   of(name: string, type: MetricType, help: string): Family {
-    const family = this.byName.get(name) ?? new Family(name, type, help);
-    this.byName.set(name, family);
-    return family;
+    return this.byName.getOrInsertComputed(name, () => new Family(name, type, help));
   }
 
   /** The families that have samples. */

@@ -22,7 +22,7 @@ export class RequestBacklog {
   async turnOf(response: ServerResponse, bodyBytes: number): Promise<boolean> {
     const { socket } = response.req;
     if (socket.destroyed) return false;
-    const waiting = this.waitingOn(socket);
+    const waiting = this.bySocket.getOrInsertComputed(socket, newWaiting);
     waiting.bytes += REQUEST_BYTES + bodyBytes;
     if (waiting.bytes > MAX_BYTES) socket.destroy();
     const mayRun = await new Promise<boolean>((resolve) => {
@@ -32,15 +32,12 @@ export class RequestBacklog {
     waiting.bytes -= REQUEST_BYTES + bodyBytes;
     return mayRun && !socket.destroyed;
   }
+}
 
-  private waitingOn(socket: Socket): Waiting {
-    const known = this.bySocket.get(socket);
-    if (known !== undefined) return known;
-    const waiting: Waiting = { bytes: 0, waiters: new Set() };
-    this.bySocket.set(socket, waiting);
-    socket.once('close', () => {
-      for (const resolve of waiting.waiters) resolve(false);
-    });
-    return waiting;
-  }
+function newWaiting(socket: Socket): Waiting {
+  const waiting: Waiting = { bytes: 0, waiters: new Set() };
+  socket.once('close', () => {
+    for (const resolve of waiting.waiters) resolve(false);
+  });
+  return waiting;
 }
