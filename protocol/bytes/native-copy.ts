@@ -3,7 +3,8 @@
  *
  * Most of the arena is shared memory: see datatypes/store/page-pool.ts. There, V8's `set`, `slice`, `fill` and `copyWithin` work
  * one byte at a time, unless both addresses have the same alignment. That is 15 to 40 times slower than `memcpy`.
- * Node's `Buffer.fill` calls `memcpy` for its pattern, so a pattern that is as long as the range makes a fast copy.
+ * Node's `Buffer.copy` is fast unless both sides are shared. For that case, `Buffer.fill` calls `memcpy` for its pattern, so
+ * a pattern that is as long as the range makes a fast copy.
  */
 import { HAS_NODE_BUFFER } from './runtime.js';
 
@@ -15,13 +16,15 @@ export interface ViewedBytes extends Uint8Array {
 export const COPIES_SHARED_FAST = HAS_NODE_BUFFER;
 
 /** Below these lengths, the calls of `fill` cost more than they save. */
-const MIN_FILLED_COPY_BYTES = COPIES_SHARED_FAST ? 256 : 2 ** 53;
+const MIN_FILLED_COPY_BYTES = 256;
 const MIN_FILLED_MOVE_BYTES = COPIES_SHARED_FAST ? 512 : 2 ** 53;
 
 /** Below these lengths, a loop over words is faster than a native call. */
 const MIN_ALIGNED_MOVE_BYTES = 64;
 const MIN_NATIVE_MOVE_BYTES = 256;
 
+const copy: (this: Uint8Array, to: Uint8Array, at: number, start: number, end: number) => void =
+  Buffer.prototype.copy;
 const fill: (this: Uint8Array, pattern: Uint8Array, start: number, end: number) => void =
   Buffer.prototype.fill;
 
@@ -55,10 +58,10 @@ export function copyLong(
   at: number,
 ): void {
   const length = end - start;
-  const source = partOf(from, start, length);
-  if (length >= MIN_FILLED_COPY_BYTES && (isShared(from) || isShared(to))) {
-    fill.call(to, source, at, at + length);
-  } else to.set(source, at);
+  if (!HAS_NODE_BUFFER) to.set(partOf(from, start, length), at);
+  else if (length >= MIN_FILLED_COPY_BYTES && isShared(from) && isShared(to))
+    fill.call(to, partOf(from, start, length), at, at + length);
+  else copy.call(from, to, at, start, end);
 }
 
 /** Like `Buffer.concat`, for the bytes of each part. */
