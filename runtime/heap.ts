@@ -8,8 +8,8 @@ export const MIB = 1024 * 1024;
 export const WORK_SHARE = 0.75;
 /** Headroom required after a GC, as a share of the live heap. Without it, the next GC would follow immediately. */
 const SLACK = 1 / 8;
-/** The largest young generation that a version of V8 has chosen by itself. That of Node 26 is half as large. */
-const MAX_YOUNG_BYTES = 192 * MIB;
+/** The largest young generation that V8 chooses by itself. */
+const MAX_YOUNG_BYTES = 96 * MIB;
 
 /**
  * Returns a lower bound for the size of the old generation. The process aborts when that generation is full.

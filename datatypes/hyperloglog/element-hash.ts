@@ -54,13 +54,11 @@ const MIN_BIGINT_BYTES = HAS_FAST_BIGINT ? 16 : Number.POSITIVE_INFINITY;
 /**
  * Mixes the 8-byte blocks from `start` to `end` into `HASH`.
  *
- * V8 keeps these BigInts in registers as long as `asUintN` cuts each result. A helper function, a named multiplier or
- * `getBigUint64` makes Node 20 at least three times slower.
+ * V8 keeps these BigInts in registers as long as `asUintN` cuts each result.
  */
 function mixBlocks(view: DataView, start: number, end: number): void {
   for (let at = start; at < end; at += 8) {
-    const halves = (BigInt(view.getInt32(at + 4, true)) << 32n) | BigInt(view.getUint32(at, true));
-    const first = BigInt.asUintN(64, BigInt.asUintN(64, halves) * 0xc6a4_a793_5bd1_e995n);
+    const first = BigInt.asUintN(64, view.getBigUint64(at, true) * 0xc6a4_a793_5bd1_e995n);
     const second = BigInt.asUintN(64, first ^ (first >> 47n));
     const block = BigInt.asUintN(64, second * 0xc6a4_a793_5bd1_e995n);
     const mixed = BigInt.asUintN(64, (HASH[0] as bigint) ^ block);

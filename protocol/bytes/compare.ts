@@ -7,8 +7,8 @@
 import type { ViewedBytes } from './native-copy.js';
 import { HAS_NODE_BUFFER } from './runtime.js';
 
-/** A call of `Buffer.compare` costs as much as comparing this many bytes by words. Measured with Node 20. */
-export const NATIVE_COMPARE_BYTES = HAS_NODE_BUFFER ? 256 : 2 ** 53;
+/** A call of `Buffer.compare` costs as much as comparing this many bytes by words. */
+export const NATIVE_COMPARE_BYTES = HAS_NODE_BUFFER ? 512 : 2 ** 53;
 /** The same for an array without a view, which is compared by bytes. */
 const NATIVE_WITHOUT_VIEW_BYTES = NATIVE_COMPARE_BYTES / 4;
 /** Compared before a native call, because most ranges differ there. */

@@ -17,9 +17,9 @@ t.test('the old generation is told from the young one by the options', async (t)
   const old = (limit: number, options: string) => oldGenerationBytes(limit * MIB, options) / MIB;
   t.equal(old(320, '--max-old-space-size=128'), 128);
   t.equal(old(320, '--max_old_space_size=4000 --max-old-space-size=128'), 128);
-  t.equal(old(320, '--max-old-space-size-percentage=10'), 128);
+  t.equal(old(224, '--max-old-space-size-percentage=10'), 128);
   t.equal(old(4864, '--max-semi-space-size=200'), 4096);
-  t.equal(old(4288, ''), 4096);
+  t.equal(old(4192, ''), 4096);
   t.equal(old(280, ''), 210);
 });
 
