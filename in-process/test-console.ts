@@ -19,8 +19,8 @@ const RELOAD_MS = 2000;
 
 export class TestConsole implements OpenConsole {
   url = '';
-  readonly closed: Promise<void>;
-  private resolveClosed = () => {};
+  private readonly closing = Promise.withResolvers<void>();
+  readonly closed = this.closing.promise;
   private readonly servers: readonly Browsed[];
   private readonly ports: HttpPort[] = [];
   /** The words of `http-origins`. */
@@ -30,9 +30,6 @@ export class TestConsole implements OpenConsole {
 
   private constructor(servers: readonly Browsed[]) {
     this.servers = servers;
-    this.closed = new Promise((resolve) => {
-      this.resolveClosed = resolve;
-    });
   }
 
   /** @throws {Error} When all servers are closed. */
@@ -76,6 +73,6 @@ export class TestConsole implements OpenConsole {
     this.tabs.clear();
     for (const port of this.ports.splice(0)) port.close();
     for (const { web } of this.servers) web.consoles.delete(this);
-    this.resolveClosed();
+    this.closing.resolve();
   }
 }

@@ -32,23 +32,14 @@ class BunFakes {
   /** A timer in real time. Returns a function that cancels it. */
   startTimer(task: () => void, delayMs: number): () => void {
     const cell = new Int32Array(new SharedArrayBuffer(4));
-    const { value } = (Atomics as unknown as AsyncAtomics).waitAsync(
-      cell,
-      0,
-      0,
-      Math.max(1, delayMs),
-    );
+    const { value } = Atomics.waitAsync(cell, 0, 0, Math.max(1, delayMs));
     let isWanted = true;
-    void value.then(() => isWanted && task());
+    void Promise.resolve(value).then(() => isWanted && task());
     return () => {
       isWanted = false;
       Atomics.notify(cell, 0);
     };
   }
-}
-
-interface AsyncAtomics {
-  waitAsync(cells: Int32Array, at: number, value: number, ms: number): { value: Promise<string> };
 }
 
 /** Null in other runtimes. */

@@ -13,10 +13,12 @@ const sources = Object.entries(ENTRIES).map(([name, source]) => [
   name === 'index' ? 'valkey-ts' : `valkey-ts/${name}`,
   pathToFileURL(`dist/${source}.js`).href,
 ]);
-const hook = `const sources = new Map(${JSON.stringify(sources)});
-export const resolve = (name, context, next) =>
-  next((/\\/dist\\/tests\\/(?!package)/.test(context.parentURL) && sources.get(name)) || name, context);`;
-const register = `import { register } from 'node:module'; register(${JSON.stringify(moduleOf(hook))});`;
+const register = `import { registerHooks } from 'node:module';
+const sources = new Map(${JSON.stringify(sources)});
+const isImportOfTest = ({ conditions, parentURL }) =>
+  [...conditions].includes('import') && /\\/dist\\/tests\\/(?!package)/.test(parentURL);
+const resolve = (name, context, next) => next((isImportOfTest(context) && sources.get(name)) || name, context);
+registerHooks({ resolve });`;
 
 const options = [
   ...SOURCE_FOLDERS.map((folder) => `--include=dist/${folder}/**`),

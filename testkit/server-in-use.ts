@@ -233,15 +233,13 @@ class ServersInUse {
   /** Resolves when a suite or a server appears, or after `limitMs`. */
   wait(limitMs = MAX_WAIT_MS): Promise<void> {
     if (this.waiting !== null) return this.waiting.ended;
-    let end = () => {};
-    const ended = new Promise<void>((resolve) => {
-      const timer = new SystemClock().after(limitMs, () => end());
-      end = () => {
-        timer.cancel();
-        this.waiting = null;
-        resolve();
-      };
-    });
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    const end = () => {
+      timer.cancel();
+      this.waiting = null;
+      resolve();
+    };
+    const timer = new SystemClock().after(limitMs, end);
     this.waiting = { ended, end };
     return ended;
   }
