@@ -13,10 +13,7 @@ import { codeOf } from '../../runtime/thrown.js';
 import { isInContainer } from './container.js';
 
 const PREFIX = 'valkey-ts-health:';
-/** Names are padded to the maximum length, because only some versions of Node do so. */
-const NAME_BYTES = 107;
-/** Bun rejects names of that length. */
-const IS_SUPPORTED = process.platform === 'linux' && !('bun' in process.versions);
+const IS_SUPPORTED = process.platform === 'linux';
 
 export class HealthSocket {
   private readonly whyNotReady: () => string | undefined;
@@ -47,7 +44,7 @@ export class HealthSocket {
       socket.end(reason === undefined ? '+PONG\r\n' : `-${reason}\r\n`, () => socket.destroy());
     });
     this.server.on('error', (error) => this.warn(`The socket for --ping failed: ${codeOf(error)}`));
-    this.server.listen({ path: `\0${name.padEnd(NAME_BYTES, '-')}`, exclusive: true }).unref();
+    this.server.listen({ path: `\0${name}`, exclusive: true }).unref();
   }
 }
 

@@ -100,8 +100,6 @@ export class SearchCluster implements ModulePeer {
           emulate: host.emulate,
           alwaysRanks: scope.alwaysRanks,
           addsScores: host.emulation.has(SEARCH_1_3),
-          acceptsGroups: true,
-          acceptsSelection: true,
           ...(statistics && { statistics }),
         };
         return { body: JSON.stringify(message), caller, timeoutMs: query.timeoutMs };

@@ -23,9 +23,6 @@ export type IndexMessage = { readonly index: CatalogEntry } & (
       readonly wantedParts?: WantedParts | undefined;
       readonly alwaysRanks?: boolean | undefined;
       readonly addsScores: boolean;
-      /** A shard of 1.0.0 sends all rows without these. */
-      readonly acceptsGroups: true;
-      readonly acceptsSelection: true;
       /** Whether the command is FT.PROFILE, which the caller's rights are checked for. */
       readonly isProfiled: boolean;
       /** The request's words after the name of the index. */
