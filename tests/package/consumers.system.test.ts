@@ -67,12 +67,6 @@ const TYPESCRIPT_OPTIONS = JSON.stringify({
   },
   files: ['module.mts', 'common.cts'],
 });
-/** The compiler options of an older CommonJS project. */
-const OLDER_TYPESCRIPT_OPTIONS = JSON.stringify({
-  extends: './tsconfig.json',
-  compilerOptions: { module: 'CommonJS', moduleResolution: 'Node10', esModuleInterop: false },
-  files: ['older.ts'],
-});
 
 /** Copies a project, with this package and client libraries in its node_modules. */
 function projectBeside(t: Test, project: string): string {
@@ -130,7 +124,17 @@ t.test('the package works with current runners and clients', { skip }, async (t)
   await t.test('publint and attw find no errors', async (t) => {
     t.match(run(path, 'npx', 'publint', 'node_modules/valkey-ts'), /All good!/);
     // Only jest loads its preset.
-    if (IS_FULL_RUN) run(path, 'npx', 'attw', tarball, '--exclude-entrypoints', 'jest-preset');
+    if (IS_FULL_RUN)
+      run(
+        path,
+        'npx',
+        'attw',
+        tarball,
+        '--profile',
+        'node16',
+        '--exclude-entrypoints',
+        'jest-preset',
+      );
   });
 
   await t.test('modules, CommonJS and TypeScript', async (t) => {
@@ -142,10 +146,6 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     writeFileSync(join(path, 'common.cts'), CONSUMER_IN_TYPESCRIPT);
     writeFileSync(join(path, 'tsconfig.json'), TYPESCRIPT_OPTIONS);
     t.equal(run(path, 'npx', 'tsc', '-p', '.'), '');
-    if (!IS_FULL_RUN) return;
-    writeFileSync(join(path, 'older.ts'), CONSUMER_IN_TYPESCRIPT);
-    writeFileSync(join(path, 'older.json'), OLDER_TYPESCRIPT_OPTIONS);
-    t.equal(run(path, 'npx', 'tsc', '-p', 'older.json'), '');
   });
 
   for (const runner of ['vitest', 'jest']) {

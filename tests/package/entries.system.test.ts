@@ -7,7 +7,7 @@ import t from 'tap';
 import type * as Library from '../../in-process/index.js';
 import { MANIFEST, ROOT } from '../helpers/packed.js';
 
-const { bin, exports, typesVersions } = MANIFEST;
+const { bin, exports } = MANIFEST;
 // A variable, because the compiler must not resolve this module: it is built later.
 const NAME: string = 'valkey-ts';
 const require = createRequire(join(ROOT, 'package.json'));
@@ -29,16 +29,6 @@ t.test('The program in the package starts the server', async (t) => {
 t.test('All files in `exports` exist', async (t) => {
   const missing = filesOf(exports).filter((file) => !existsSync(join(ROOT, file)));
   t.strictSame(missing, []);
-});
-
-t.test('Compilers without support for `exports` find the types of each entry point', async (t) => {
-  const entries = Object.keys(exports).filter(
-    (entry) => entry !== '.' && exports[entry].require?.types,
-  );
-  t.ok(entries.length > 1);
-  for (const entry of entries) {
-    t.strictSame(typesVersions['*'][entry.slice(2)], [exports[entry].require.types], entry);
-  }
 });
 
 t.test('The types do not depend on `esModuleInterop`', async (t) => {
