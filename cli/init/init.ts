@@ -12,8 +12,7 @@ import { candidatesIn, commandsFor } from './next-steps.js';
 import { groupNotes } from './notes.js';
 import { translate } from './translate.js';
 
-const CALLS_DOCKER =
-  'These scripts use containers, so the command below avoids them. Start any other services yourself:';
+const ABOUT_COMMAND = 'COMMAND runs your tests, and must not start the containers.';
 
 /**
  * @param args - The arguments after `init`.
@@ -59,7 +58,7 @@ async function writeProjectFile(
     .join(', ');
   printSection(`Found in ${files}:`, found);
   printSection('Not translated, or changed:', groupNotes(notes));
-  const { omitted, program, test } = commandsFor('.', found.length > 0);
+  const { program, test } = commandsFor('.', found.length > 0);
   if (found.length === 0) {
     const reason = files
       ? `Found no Redis or Valkey server in ${files}`
@@ -70,8 +69,10 @@ async function writeProjectFile(
       'Other files have a server. To read one, run:',
       others.map((path) => `${program} init ${quote([path])}`),
     );
-    printSection(CALLS_DOCKER, omitted);
-    printSection('For one server with the default settings, exec needs no file:', [test]);
+    printSection('For one server with the default settings, exec needs no file:', [
+      test,
+      ABOUT_COMMAND,
+    ]);
     return 1;
   }
   writeFileSync(PROJECT_FILE, json, { flag: 'wx' });
@@ -81,9 +82,8 @@ async function writeProjectFile(
     'Some secrets cannot be read where the container gets them. Set these in .env or in the environment:',
     [...invented].map(([name, meaning]) => `${name}: ${meaning}`),
   );
-  printSection(CALLS_DOCKER, omitted);
   printSection('Stop those containers. For development, run:', [`${program} up`]);
-  printSection('For the tests, run:', [test]);
+  printSection('For the tests, run:', [test, ABOUT_COMMAND]);
   return 0;
 }
 

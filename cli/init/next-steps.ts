@@ -1,13 +1,12 @@
 /** What `init` suggests: other files to read, and the command that runs the project's tests. */
 import { readdirSync } from 'node:fs';
 import { dirname, join, posix, resolve } from 'node:path';
-import { quote } from 'shell-quote';
-import { isFile, readSmallFile } from '../../persistence/project/small-files.js';
+import { isFile, readSmallFile, resetTextCount } from '../../persistence/project/small-files.js';
 import { IS_EXECUTABLE } from '../../runtime/own-files.js';
 import { orElse } from '../../runtime/probes.js';
 import { ComposeProject } from './compose-project.js';
-import { PackageScripts, packageIn } from './package-scripts.js';
 import { LOOKS_RELATED, translate } from './translate.js';
+import { asMap, type YamlMap } from './yaml-file.js';
 
 /** Their subdirectories are searched too. */
 const USUAL_PLACES = ['test', 'tests', 'docker', '.docker', '.devcontainer', '.github'];
@@ -38,10 +37,8 @@ export async function candidatesIn(cwd: string): Promise<string[]> {
 interface Commands {
   /** How the project starts `valkey-ts`. */
   readonly program: string;
-  /** The command line that runs its tests with a server, and without containers. */
+  /** The command line that runs its tests with a server. */
   readonly test: string;
-  /** The scripts that it avoids. */
-  readonly omitted: readonly string[];
 }
 
 /** @param hasProjectFile - Whether `valkey-ts.config.json` decides about `--listen`, which clients outside Node need. */
@@ -49,40 +46,14 @@ export function commandsFor(cwd: string, hasProjectFile = true): Commands {
   const manager = managerOf(resolve(cwd));
   const runner = IS_EXECUTABLE ? '' : `${MANAGERS[manager][0]} `;
   const program = `${runner}valkey-ts`;
-  // `bun test` is Bun's own runner.
-  const run = (name: string) =>
-    `${manager} ${name === 'test' && manager !== 'bun' ? '' : 'run '}${/^[\w:.-]+$/.test(name) ? name : quote([name])}`;
-  const scripts = new PackageScripts(cwd, run, runsHooks(manager, resolve(cwd)));
-  // `npm init` writes a script that only fails.
-  const names = [...scripts.texts].flatMap(([one, text]) =>
-    /no test specified/.test(text) ? [] : one,
-  );
-  const name =
-    names.find((one) => one === 'test') ?? names.find((one) => /^test[\w:.-]*$/.test(one));
   const listen = hasProjectFile || isFile(join(cwd, 'package.json')) ? '' : ' --listen';
-  const exec = `${program} exec${listen} --`;
-  if (name === undefined) return { program, test: `${exec} COMMAND`, omitted: [] };
-  const rest = scripts.withoutContainers(name);
-  const omitted = [...scripts.withContainers];
-  if (rest === run(name)) {
-    const hasExec = /valkey-ts exec/.test(scripts.texts.get(name) ?? '');
-    return { program, test: hasExec ? rest : `${exec} ${rest}`, omitted };
-  }
-  // Only a package manager puts the project's programs on PATH.
-  if (!rest || IS_EXECUTABLE) return { program, test: `${exec} COMMAND`, omitted };
-  if (/^\w+=|^cd |[;&|<>$`\n]/.test(rest))
-    return { program, test: `${exec} sh -c '${rest.replaceAll("'", "'\\''")}'`, omitted };
-  const hasExec = rest.startsWith('valkey-ts exec');
-  return { program, test: hasExec ? runner + rest : `${exec} ${rest}`, omitted };
+  return { program, test: `${program} exec${listen} -- COMMAND` };
 }
 
-/** Since version 2, Yarn runs no `pre` and `post` scripts. */
-function runsHooks(manager: string, directory: string): boolean {
-  if (manager !== 'yarn' || dirname(directory) === directory) return true;
-  const isNewer =
-    /^yarn@(?!1\.)/.test(`${packageIn(directory).packageManager}`) ||
-    isFile(join(directory, '.yarnrc.yml'));
-  return !isNewer && runsHooks(manager, dirname(directory));
+function packageIn(directory: string): YamlMap {
+  // The limit is for one Compose project.
+  resetTextCount();
+  return asMap(orElse({}, () => JSON.parse(readSmallFile(join(directory, 'package.json')))));
 }
 
 /** A workspace has its lock file in a parent directory. */

@@ -37,7 +37,7 @@ t.test('exec serves what init has written', async (t) => {
   t.equal(code, 0);
   t.matchStrict(
     stdout,
-    /locked: redis@7.4 at .*container: dir\n.*npx valkey-ts up\n.*\n {2}npx valkey-ts exec -- npm test\n$/s,
+    /locked: redis@7.4 at .*container: dir\n.*npx valkey-ts up\n.*\n {2}npx valkey-ts exec -- COMMAND\n.*must not start the containers.\n$/s,
   );
   t.matchStrict(stdout, /reads its secrets from:\n {2}\$PW\n/);
   t.notOk((stdout + stderr + readFileSync(join(cwd, FILE))).includes('sesame'));
@@ -165,7 +165,10 @@ t.test('without a server at the root, init names the files that have one', async
 
 t.test('init ends with its advice, and groups notes that are alike', async (t) => {
   const { run, write } = project(t);
-  t.matchStrict((await run(['sh', '-c', '"$@" 2>&1', 'sh', ...INIT])).stdout, /exec -- COMMAND\n$/);
+  t.matchStrict(
+    (await run(['sh', '-c', '"$@" 2>&1', 'sh', ...INIT])).stdout,
+    /exec -- COMMAND\n.*\n$/,
+  );
   const node = (port) => ({
     image: 'redis',
     command: `redis-server /etc/${port}.conf --port ${port}`,
@@ -179,24 +182,20 @@ t.test('init ends with its advice, and groups notes that are alike', async (t) =
   t.matchStrict(notes, /^.*\n {2}a, b, c: port 7001 \(also 7002, 7003\) is not published.*$/);
 });
 
-t.test("init suggests the project's package manager and test script", async (t) => {
+t.test("init suggests the project's package manager", async (t) => {
   const cases = [
-    [{ 'pnpm-lock.yaml': '' }, { test: 'jest' }, 'pnpm exec valkey-ts exec -- pnpm test'],
-    [{ 'app/bun.lock': '' }, { test: 'jest' }, 'bunx valkey-ts exec -- bun run test'],
-    [
-      { 'package.json': { packageManager: 'yarn@4.0.0' } },
-      { test: 'echo "Error: no test specified"', 'test:e2e': 'jest' },
-      'yarn valkey-ts exec -- yarn run test:e2e',
-    ],
-    [{ 'package-lock.json': '' }, { test: 'valkey-ts exec -- jest' }, 'npm test'],
-    [{ 'package-lock.json': '' }, {}, 'npx valkey-ts exec -- COMMAND'],
+    [{ 'pnpm-lock.yaml': '' }, 'pnpm exec'],
+    [{ 'app/bun.lock': '' }, 'bunx'],
+    [{ 'package.json': { packageManager: 'yarn@4.0.0' } }, 'yarn'],
+    [{ 'package-lock.json': '' }, 'npx'],
   ] as const;
-  for (const [files, scripts, expected] of cases) {
-    const { run } = project(t, { ...files, 'app/package.json': { scripts } });
-    t.equal((await run(INIT, {}, 'app')).stdout.split('\n').at(-2), `  ${expected}`);
+  for (const [files, runner] of cases) {
+    const { run } = project(t, { ...files, 'app/package.json': {} });
+    const { stdout } = await run(INIT, {}, 'app');
+    t.equal(stdout.split('\n').at(-3), `  ${runner} valkey-ts exec -- COMMAND`);
   }
   const { run } = project(t, { 'app/pyproject.toml': '' });
-  t.matchStrict((await run(INIT, {}, 'app')).stdout, /exec --listen -- COMMAND\n$/);
+  t.matchStrict((await run(INIT, {}, 'app')).stdout, /exec --listen -- COMMAND\n/);
 });
 
 t.test('a configuration file named init starts a server', async (t) => {
