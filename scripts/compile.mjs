@@ -13,7 +13,7 @@ function readFolders() {
 
 const filesIn = (folder, extension) =>
   existsSync(folder)
-    ? readdirSync(folder, { recursive: true })
+    ? readdirSync(folder, { encoding: 'utf8', recursive: true })
         .filter((file) => file.endsWith(extension))
         .map((file) => join(folder, file))
     : [];

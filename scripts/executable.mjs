@@ -44,7 +44,7 @@ const run = (program, ...args) =>
   execFileSync(program, args, { encoding: 'utf8', env, stdio: 'pipe' }).trim();
 
 function readOptions() {
-  const text = { type: 'string' };
+  const text = /** @type {const} */ ({ type: 'string', multiple: false });
   const options = { node: text, 'node-license': text, output: text };
   try {
     return parseArgs({ options }).values;
@@ -101,7 +101,7 @@ function licenseOf(node, given) {
 async function compileWith(node, folder) {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
-  const { port } = probe.address();
+  const { port } = /** @type {import('node:net').AddressInfo} */ (probe.address());
   await new Promise((done) => probe.close(done));
   const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--bundle'];
   const server = spawn(node, ['main.js', ...args], {

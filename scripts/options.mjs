@@ -1,6 +1,8 @@
 // The options of esbuild that the bundles have in common.
 
-/** The options with which all sources are bundled. */
+/** @import { BuildOptions } from 'esbuild' */
+
+/** The options with which all sources are bundled. @type {BuildOptions} */
 export const OPTIONS = {
   bundle: true,
   platform: 'node',
@@ -10,7 +12,7 @@ export const OPTIONS = {
   logLevel: 'warning',
 };
 
-/** For CommonJS, which Node starts sooner than modules. */
+/** For CommonJS, which Node starts sooner than modules. @type {BuildOptions} */
 export const COMMON_JS = {
   ...OPTIONS,
   format: 'cjs',
@@ -32,6 +34,8 @@ const GIVE_OR_EXPORT =
 /**
  * For a chunk of the server: see chunks.mjs. It includes the packages that it needs, as Node takes as long to find and
  * compile their files as all the rest of a start.
+ *
+ * @type {BuildOptions}
  */
 export const CHUNK = {
   ...COMMON_JS,

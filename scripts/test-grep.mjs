@@ -2,5 +2,6 @@
 // skip every other test that shares the object.
 import t from 'tap';
 
+/** @type {{ test: (...args: any[]) => any }} */
 const { test } = t;
 t.test = (...args) => test(...args.map((arg) => (typeof arg === 'object' ? { ...arg } : arg)));

@@ -19,6 +19,7 @@ t.setTimeout = () => {};
 t.on('subtestStart', ({ name }) => console.error(`# starting: ${name}`));
 
 const slowOnly = process.env.SLOW_TESTS_ONLY?.split(',') ?? [];
+/** @type {{ test: (...args: any[]) => any }} */
 const { test } = t;
 /** `slowTest` sets this option. */
 const testIfSlow = async (...args) => args[1]?.isSlow && test(...args);
@@ -28,14 +29,14 @@ function cpuSeconds() {
   const { user, system } = process.cpuUsage();
   const stat = existsSync('/proc/self/stat') ? readFileSync('/proc/self/stat', 'latin1') : '';
   const childTicks = stat.split(') ').at(-1).split(' ').slice(13, 15);
-  return childTicks.reduce((sum, ticks) => sum + ticks / 100, (user + system) / 1e6);
+  return childTicks.reduce((sum, ticks) => sum + Number(ticks) / 100, (user + system) / 1e6);
 }
 
 for (const file of files) {
   const before = file === files[0] ? 0 : cpuSeconds();
   t.jobs = 1;
   t.test = slowOnly.includes(file) ? testIfSlow : test;
-  await import(pathToFileURL(file));
+  await import(pathToFileURL(file).href);
   while (!t.idle) await once(t, 'idle');
   while (teardowns.length > 0) await teardowns.pop()();
   t.comment(`CPU seconds: ${(cpuSeconds() - before).toFixed(2)}`);

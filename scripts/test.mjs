@@ -43,8 +43,8 @@ const USAGE =
   'Usage: npm run test:file -- [--system] [--long] [--full] [--part NAME] [--seeds FIRST-LAST] [--grep PATTERN] [FILE|DIRECTORY...]';
 
 function readArguments() {
-  const flag = { type: 'boolean' };
-  const text = { type: 'string' };
+  const flag = /** @type {const} */ ({ type: 'boolean', multiple: false });
+  const text = /** @type {const} */ ({ type: 'string', multiple: false });
   const options = { full: flag, long: flag, system: flag, grep: text, part: text, seeds: text };
   try {
     const { values, positionals: paths } = parseArgs({ options, allowPositionals: true });
@@ -67,6 +67,7 @@ function readArguments() {
 const { full: isFull, long, system: isSystemOnly, grep, part, paths, seeds } = readArguments();
 const isLong = long || isFull || seeds !== null;
 const isQuickOnly = !isLong && !isSystemOnly && paths.length === 0;
+/** @type {any} A text, or a number from `--seeds`. */
 let treeSeed = process.env.TREE_SEED || undefined;
 /** As `IS_SEARCH` in tests/helpers/long-run.ts. */
 const isSearch = isFull || seeds !== null || (isLong && treeSeed !== undefined);
@@ -110,7 +111,7 @@ async function select(files) {
 
 function testsIn(path) {
   if (!statSync(path).isDirectory()) return [relative('.', path)];
-  const files = readdirSync(path, { recursive: true })
+  const files = readdirSync(path, { encoding: 'utf8', recursive: true })
     .filter((file) => file.endsWith('.test.ts'))
     .map((file) => relative('.', join(path, file)));
   return select(files.sort());
