@@ -7,7 +7,7 @@
  */
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { blockThread } from '../runtime/event-loop.js';
 import { orElse } from '../runtime/probes.js';
@@ -15,12 +15,13 @@ import { codeOf } from '../runtime/thrown.js';
 import { type DiskLock, unlessMissing } from './disk.js';
 
 /** A test's spies must not see these calls, as they do not see SQLite's. */
-const { accessSync, closeSync, openSync, statSync, unlinkSync } = fs;
+const { accessSync, closeSync, opendirSync, openSync, statSync, unlinkSync } = fs;
 
 /** Others hold a part of the lock for some microseconds, while they test it or try to take it. */
 const MAX_ATTEMPTS = 200;
-/** SQLite's limit. */
-const MAX_PATH_BYTES = 504;
+/** SQLite follows symbolic links itself, and has a limit of 504 bytes for the result. */
+const CANNOT_OPEN = 'Its full path is inaccessible, or too long for a lock';
+const TAKE = 'PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE';
 const READ = 'SELECT count(*) FROM sqlite_schema';
 const LOCK_NAME = /^\.valkey-ts-(.+)\.lock$/;
 
@@ -35,8 +36,6 @@ export const lockedName = (fileName: string): string => LOCK_NAME.exec(fileName)
 /** See `Disk.lock`. */
 export function takeLock(directory: string, name: string): DiskLock | null {
   const path = lockPath(directory, name);
-  if (Buffer.byteLength(path) > MAX_PATH_BYTES)
-    throw Object.assign(new Error('The path is too long for a lock'), { code: 'ENAMETOOLONG' });
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const lock = tryLock(path);
     if (lock !== null || isLocked(directory, name)) return lock;
@@ -56,26 +55,37 @@ export function isLocked(directory: string, name: string): boolean {
 }
 
 function tryLock(path: string): DiskLock | null {
-  try {
-    closeSync(openSync(path, 'wx', 0o600));
-  } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
-  }
+  const isNew = create(path);
   const id = idOf(path);
-  const database = id === null ? null : open(path, false);
-  if (database === null) return null;
-  let isHeld = false;
+  let database: DatabaseSync | null = null;
   try {
+    database = id === null ? null : open(path, false);
     // The last holder may have deleted the file meanwhile.
-    isHeld = run(database, 'PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE') && idOf(path) === id;
-  } finally {
-    if (!isHeld) database.close();
+    if (database !== null && run(database, TAKE) && idOf(path) === id)
+      return heldLock(database, path, () => orElse(id, () => idOf(path)) === id);
+  } catch (error) {
+    database?.close();
+    if (isNew) remove(path);
+    throw error;
   }
-  return isHeld ? heldLock(database, path, () => orElse(id, () => idOf(path)) === id) : null;
+  database?.close();
+  return null;
 }
 
+/** Returns false if the file exists. To open and close that would release a lock of this process. */
+function create(path: string): boolean {
+  try {
+    closeSync(openSync(path, 'wx', 0o600));
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false;
+    throw error;
+  }
+}
+
+const remove = (path: string): void => orElse(undefined, () => unlinkSync(path));
+
 function heldLock(database: DatabaseSync, path: string, hasFile: () => boolean): DiskLock {
-  const remove = (): void => orElse(undefined, () => unlinkSync(path));
   let isHeld = true;
   const renew = (): boolean => {
     isHeld &&= hasFile() && orElse(false, () => lockAgain(database));
@@ -85,9 +95,9 @@ function heldLock(database: DatabaseSync, path: string, hasFile: () => boolean):
     if (!database.isOpen) return;
     // Only the holder may delete the file. Windows deletes it only when nobody has it open.
     const isWindows = process.platform === 'win32';
-    if (!isWindows && renew()) remove();
+    if (!isWindows && renew()) remove(path);
     database.close();
-    if (isWindows) remove();
+    if (isWindows) remove(path);
     isHeld = false;
   };
   return { release, renew };
@@ -117,9 +127,11 @@ function open(path: string, readOnly: boolean, attempts = 3): DatabaseSync | nul
     accessSync(path, readOnly ? R_OK : R_OK | W_OK);
     try {
       return new (process.getBuiltinModule('node:sqlite').DatabaseSync)(path, { readOnly });
-    } catch (error) {
+    } catch (cause) {
       if (attempts > 1) return open(path, readOnly, attempts - 1);
-      throw Object.assign(error as Error, { path });
+      // Without a free descriptor, this throws the true reason.
+      opendirSync(dirname(path)).closeSync();
+      throw Object.assign(new Error(CANNOT_OPEN, { cause }), { path });
     }
   });
 }

@@ -12,6 +12,7 @@ import type { Server } from '../server.js';
 import { storedData } from './stored-data.js';
 
 const NOT_WRITABLE = ['EACCES', 'EPERM', 'EROFS'];
+const WITHOUT_FILES = 'If it is a cache, set save "" and appendonly no';
 const FORBIDDEN_BY_NODE = 'ERR_ACCESS_DENIED';
 
 /**
@@ -35,8 +36,10 @@ export function claimDataFiles({ aof, context, rdbSave }: Server, isReplica: boo
     const isNeeded = save.length > 0 || (appendonly && aof.files.goesWithRdb);
     if (isNeeded && !isReplica && !context.config.isPrivate) claim.take();
   } catch (cause) {
-    if (!(cause instanceof FilesTaken))
-      throw new StartRefused(`Can't lock ${path}: ${fileErrorText(cause)}`, { cause });
+    if (!(cause instanceof FilesTaken)) {
+      const text = `Can't create the lock ${fileErrorText(cause)}. Choose another dir. ${WITHOUT_FILES}.`;
+      throw new StartRefused(text, { cause });
+    }
     const choices = appendonly
       ? 'its own --dir, or turn its files off with --save "" --appendonly no'
       : 'its own --dir or --dbfilename, or turn its snapshots off with --save ""';
@@ -76,7 +79,6 @@ export function findFileOfPort({ context: { config, disk, log } }: Server, hasNa
 
 function checkSavable({ context: { config, disk } }: Server): void {
   const dir = config.path('dir');
-  const without = `If it is a cache, set save "" and appendonly no`;
   try {
     disk.checkWritable(dir);
     if ('permission' in process) disk.syncFolder(dir);
@@ -84,14 +86,14 @@ function checkSavable({ context: { config, disk } }: Server): void {
     if (codeOf(cause) === FORBIDDEN_BY_NODE) {
       const reason = "Node's permission model forbids it to write or fsync its files";
       throw new StartRefused(
-        `The server could never save: ${reason}. Start Node without that model. ${without}.`,
+        `The server could never save: ${reason}. Start Node without that model. ${WITHOUT_FILES}.`,
         { cause },
       );
     }
     // Other errors may pass, and loading reports those that matter.
     if (!NOT_WRITABLE.includes(codeOf(cause))) return;
     throw new StartRefused(
-      `The server could never save to ${dir}: ${systemErrorText(cause)}. Make it writable, or choose another dir. ${without}.`,
+      `The server could never save to ${dir}: ${systemErrorText(cause)}. Make it writable, or choose another dir. ${WITHOUT_FILES}.`,
       { cause },
     );
   }

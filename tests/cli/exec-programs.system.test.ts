@@ -207,7 +207,7 @@ t.test('with the preset and the drop-in, clients return to the same server', asy
 
 t.test('the programs run under the names that started them', OWN, async (t) => {
   const script = `name() { read name </proc/$1/comm; echo $name; }
-    redis-server --port 7000 --daemonize yes --pidfile pid; read server <pid
+    redis-server --port 7000 --daemonize yes --dir . --pidfile pid; read server <pid
     valkey-sentinel sentinel.conf >log & sentinel=$!
     redis-cli -p 7000 subscribe a >log & client=$!
     up -p 26379; retry '[ "$(redis-cli -p 7000 pubsub channels)" = a ]'

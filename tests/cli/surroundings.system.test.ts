@@ -40,7 +40,11 @@ t.test('the working directory may have been deleted', async (t) => {
   t.ok(existsSync(join(dir, 'dump.rdb')));
 
   const other = await freePort();
-  await startCommand(t, [...inDeleted, '--port', `${other}`]).says(READY);
+  t.matchStrict(await startCommand(t, [...inDeleted, '--port', `${other}`]).ended(), {
+    code: 1,
+    stdout: /Can't create the lock .*No such file or directory. Choose another dir/,
+  });
+  await startCommand(t, [...inDeleted, '--port', `${other}`, '--save', '']).says(READY);
   t.equal(await ask(other, 'SET', 'a', '1'), '+OK\r\n', 'also without dir');
   t.match(await ask(other, 'SAVE'), /^-ERR/);
 });
@@ -66,9 +70,9 @@ t.test('the working directory may be closed to the user', { skip: notRoot }, asy
 
   const below = ['/bin/sh', '-c', 'mkdir -m 777 open && cd open && exec "$@"', 'sh'];
   const inside = startCommand(t, [...below, ...words]);
-  await inside.says(READY);
-  t.equal(await ask(port, 'SAVE'), '+OK\r\n', 'or only its parent');
-  t.ok(existsSync(join(inside.directory, 'open/dump.rdb')));
+  t.matchStrict(await inside.ended(), { code: 1, stdout: /Its full path is inaccessible/ });
+  t.strictSame(readdirSync(join(inside.directory, 'open')), []);
+  await startCommand(t, [...below, ...words, '--save', '']).says(READY);
 });
 
 t.test('I/O threads start after the program was replaced or deleted', async (t) => {

@@ -37,7 +37,7 @@ t.test('a directory may have a path of 400 bytes', async (t) => {
   const deeper = join(directory, 'x'.repeat(100));
   mkdirSync(deeper, { recursive: true });
   takeLock(directory, 'a'.repeat(80)).release();
-  t.throws(() => takeLock(deeper, 'a'), { code: 'ENAMETOOLONG' });
+  t.throws(() => takeLock(deeper, 'a'), /too long for a lock/);
   t.strictSame(readdirSync(deeper), []);
 });
 
