@@ -424,7 +424,7 @@ t.test('write commands are refused while the disk reports errors', async (t) => 
     close() {},
   };
   writer.open(file, 0);
-  t.equal(await server.call('SET', 'a', '1'), 'OK', 'the command is in the buffer');
+  await t.rejects(server.call('SET', 'a', '1'), { code: 'ERR_VALKEY_CLOSED' });
   const refusal = 'MISCONF Errors writing to the AOF file: No space left on device';
   t.equal(await refusalOf(server.call('SET', 'a', '2')), refusal);
   t.equal(await refusalOf(server.call('PING')), refusal);

@@ -278,7 +278,7 @@ const SCENARIOS: Record<string, (t: Test, it: ReturnType<typeof scene>) => Promi
     await start(AOF);
     t.matchStrict(await failedStart(AOF), {
       code: 1,
-      stdout: /another server uses them/,
+      stdout: /another server uses it/,
     });
   },
   async 'a second copy cannot use the RDB file'(t, { failedStart, start }) {
