@@ -9,6 +9,7 @@ import type { InternalClient } from './internal-client.js';
 import { load } from './load.js';
 import { restoreQuietly } from './restore.js';
 import { needsOf, Snapshot } from './snapshot.js';
+import { unreadable } from './storage.js';
 
 export class InitialData {
   private readonly snapshots = new WeakMap<PlainData, Snapshot>();
@@ -36,7 +37,11 @@ export class InitialData {
  */
 export function hasStoredData({ aof, context, rdbSave }: Server): boolean {
   const hasWrites = aof.totalBytes > aof.baseBytes || aof.files.manifest.baseSequence > 1;
-  return context.keyspace.size > 0 || hasWrites || context.disk.stat(rdbSave.path) !== null;
+  try {
+    return context.keyspace.size > 0 || hasWrites || context.disk.stat(rdbSave.path) !== null;
+  } catch (error) {
+    throw unreadable(error);
+  }
 }
 
 function holdsNothing(server: Server): boolean {

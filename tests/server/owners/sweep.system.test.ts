@@ -134,7 +134,10 @@ async function run(t, seed: number) {
     history.push(how);
     if (how !== 'SIGKILL' && server.saves && !server.isReplica)
       server.durable = await server.running.keys();
-    await server.running.end(how);
+    // Process 1 of a container ignores a signal for which it has no listener.
+    const isDeaf =
+      server.isEmbedded && server.isolation !== 'none' && !server.saves && !server.hasAof;
+    await server.running.end(isDeaf ? 'SIGKILL' : how);
     server.running = null;
   }
 
