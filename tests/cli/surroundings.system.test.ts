@@ -106,7 +106,12 @@ t.test(
     let lowestFree = 0;
     while (used.includes(`${lowestFree}`)) lowestFree++;
     limit(lowestFree + 1);
-    await (await connect(port)).closed();
+    // A descriptor that was only in use for a moment lets one more connection through.
+    await until(async () => {
+      const wire = await connect(port);
+      t.teardown(() => wire.close());
+      return wire.send(['PING']).then(() => false, Boolean);
+    });
     limit(lowestFree + 100);
     t.equal(await ask(port, 'PING'), '+PONG\r\n');
     t.equal(`${await first.send(['PING'])}`, '+PONG\r\n');
