@@ -27,8 +27,6 @@ export interface ServerProcess {
 export class ServerLifecycle implements Lifecycle {
   private readonly server: Server;
   private readonly process: ServerProcess | undefined;
-  /** Whether it has started as a replica without an AOF. One in its directory may be its primary's. */
-  private ignoresAof = false;
 
   constructor(server: Server, process: ServerProcess | undefined) {
     this.server = server;
@@ -46,7 +44,7 @@ export class ServerLifecycle implements Lifecycle {
     rdbSave.ownership.claim.noteRead();
     // Before the AOF, whose repair is the first change: a startup that cannot read a file changes none.
     const { appendonly } = context.config.values;
-    this.ignoresAof = context.isReplica && !appendonly;
+    rdbSave.ownership.startedAsGuest = context.isReplica && !appendonly;
     if (appendonly) missingData.readMarker();
     if (!(await aof.loadAtStart())) aof.noteStartFromRdb(await loading.loadAtStart());
     // After the RDB file, so that an unreadable directory gets Valkey's message.
@@ -169,10 +167,9 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   datasetStored(kind: 'aof' | 'rdb'): void {
-    const { aof, context, missingData } = this.server;
+    const { aof, missingData, rdbSave } = this.server;
     missingData.stored(kind);
-    const isBehind =
-      aof.state === 'off' && !aof.isCurrent && !(this.ignoresAof && context.isReplica);
+    const isBehind = aof.state === 'off' && !aof.isCurrent && !rdbSave.ownership.isGuest;
     if (kind === 'aof' || isBehind) aof.files.markOutdated(kind === 'rdb');
   }
 

@@ -12,7 +12,7 @@ import type { ServerContext } from '../context/context.js';
 /** Constructed later; do not use in the constructor. */
 export interface RdbOwnershipParts {
   readonly replication: { readonly ids: ReplicationIds; readonly offset: number };
-  readonly primaryLink: { readonly hasSynced: boolean };
+  readonly primaryLink: { readonly fullSyncs: number };
 }
 
 const ADVICE = {
@@ -22,6 +22,8 @@ const ADVICE = {
 
 export class RdbOwnership {
   readonly claim: FileClaim;
+  /** Whether the server has loaded its files as a replica without an AOF. One in its directory may be its primary's. */
+  startedAsGuest = false;
   private readonly context: ServerContext;
   private readonly parts: RdbOwnershipParts;
 
@@ -39,6 +41,10 @@ export class RdbOwnership {
       const mustOwn = config.values.save.length > 0 && !context.isReplica && !config.isPrivate;
       return mustOwn ? this.obstacle() : undefined;
     });
+  }
+
+  get isGuest(): boolean {
+    return this.startedAsGuest && this.context.isReplica;
   }
 
   get path(): string {
@@ -84,10 +90,9 @@ export class RdbOwnership {
     return true;
   }
 
-  /** Whether the save points call for a save when the server ends. A replica that has got no data yet leaves the file alone. */
+  /** Whether the save points call for a save when the server ends. A guest that has got no data yet leaves the file alone. */
   isSavedAtEnd(): boolean {
-    const { effects, isReplica } = this.context;
-    const hasNews = effects.dirty > 0 || this.parts.primaryLink.hasSynced;
-    return (!isReplica || this.claim.isHeld || hasNews) && !this.staysInMemory();
+    const hasNews = this.context.effects.dirty > 0 || this.parts.primaryLink.fullSyncs > 0;
+    return (!this.isGuest || this.claim.isHeld || hasNews) && !this.staysInMemory();
   }
 }

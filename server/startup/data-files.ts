@@ -126,8 +126,9 @@ function checkNewestIsLoaded(server: Server, isReplica: boolean): void {
   }
   if (!config.values.appendonly && times.aof > times.rdb) {
     const what = times.rdb === -Infinity ? 'the only data' : `newer data than ${rdb}`;
+    const other = aof.files.goesWithRdb ? '' : " If it is another server's, set appenddirname.";
     throw new StartRefused(
-      `appendonly is off, but the AOF in ${directory.path} has ${what}. To load it, start with appendonly yes. To start without it, move it away.`,
+      `appendonly is off, but the AOF in ${directory.path} has ${what}. To load it, start with appendonly yes. To start without it, move it away.${other}`,
     );
   }
   if (

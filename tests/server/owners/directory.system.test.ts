@@ -92,6 +92,19 @@ t.test('a replica that is behind never replaces the file of its primary', async 
   t.strictSame((await (await startPrimary()).keys()).sort(), ['new', 'stored']);
 });
 
+t.test('a replica that got no data saves only what it has loaded from an AOF', async (t) => {
+  const dir = temporaryFolder(t);
+  const config = { replicaof: `127.0.0.1 ${await freePort()}` };
+  cpSync(join(SHARED, '../../1.0.0/appendonlydir'), join(dir, 'appendonlydir'), {
+    recursive: true,
+  });
+  await (await start(t, dir, { config, port: await freePort() })).end('SIGTERM');
+  t.strictSame(readdirSync(dir), ['appendonlydir']);
+  const appending = { config: { ...config, appendonly: 'yes' }, port: await freePort() };
+  await (await start(t, dir, appending)).end('SIGTERM');
+  t.strictSame(readdirSync(dir), ['appendonlydir', 'dump.rdb']);
+});
+
 t.test('a replica without the file feeds its own replica without one', async (t) => {
   const { dir, replica: settings, startPrimary } = await pair(t);
   await startPrimary();

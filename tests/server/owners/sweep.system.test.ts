@@ -101,9 +101,11 @@ async function run(t, seed: number) {
       history.push(result);
       t.strictSame(filesIn(dir), before, 'a rejected server changes no file');
       const isTaken = others.some((one) => clashes(one) || (mustOwn(server) && one.hasWritten));
+      // The server with the file of its port has the usual names for an AOF.
+      const sharers = server.family === 'port' ? servers : relativesOf(server);
       const mixesFormats =
         (server.hasAof || !server.isReplica) &&
-        (state.endsWith('AOF') || relativesOf(server).some((one) => one.hasAof !== server.hasAof));
+        (state.endsWith('AOF') || sharers.some((one) => one.hasAof !== server.hasAof));
       if (isTaken && /another server/.test(result)) return;
       t.ok(mixesFormats && /appendonly is (on|off)/.test(result), 'a rejection has a reason');
       return;
