@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
@@ -151,7 +151,9 @@ t.test(
     t.equal(await call('DEBUG', 'CONFIG-REWRITE-FORCE-ALL'), 'OK');
     const config = new Config();
     loadConfiguration(config, [path], { version: '', readStdin: () => '' });
-    t.strictSame(config.get(['*']), server.engine.context.config.get(['*']));
+    // Loading follows the links in `dir`, which the temporary directory may have.
+    const withRealDir = ([name, value]) => [name, name === 'dir' ? realpathSync(value) : value];
+    t.strictSame(config.get(['*']), server.engine.context.config.get(['*']).map(withRealDir));
     t.match(readFileSync(path, 'latin1'), /\nlfu-decay-time 1\n/);
   },
 );
