@@ -149,9 +149,9 @@ export class Lifetime {
     else run.storage.startEmpty();
     if (this.isRestarting) this.checkWanted(lastClose);
     fill();
-    const opening = ports.open(
-      ports.bound.length > 0 ? ports.bound : ports.wanted(setup, member.ownHost),
-    );
+    // A test may have called `listen` while the data was loaded.
+    const wasBound = ports.bound.length > 0 && run.engine.listener.tcpSockets.length === 0;
+    const opening = ports.open(wasBound ? ports.bound : ports.wanted(setup, member.ownHost));
     if (opening !== null) await opening;
     run.storage.own();
     join();

@@ -3,7 +3,7 @@
 import { LOOPBACK_ADDRESS } from '../protocol/connection.js';
 import { type Address, addressKey, DEFAULT_PORT } from '../redirect/address.js';
 import type { ListeningAddress } from '../server/network/listener.js';
-import { claims } from './connection/claimed-addresses.js';
+import { addRow, claimAt, deleteRows, rowAt } from './connection/claimed-addresses.js';
 import type { LocalServer } from './connection/route.js';
 import { ServerClaims } from './server-claims.js';
 
@@ -98,16 +98,20 @@ export class Ports {
       const address = server.address();
       return { host, isSecure, port: typeof address === 'object' && address ? address.port : port };
     });
-    for (const address of this.bound) {
-      if (address.host === LOOPBACK_ADDRESS) claims.listening.set(addressKey(address), this.server);
-    }
+    const { server } = this;
+    deleteRows('port', server);
+    for (const address of this.loopbackPorts)
+      addRow({ kind: 'port', address, owner: server, target: () => ({ server }) });
+  }
+
+  private get loopbackPorts(): Address[] {
+    return this.bound.filter(({ host }) => host === LOOPBACK_ADDRESS);
   }
 
   claim(addresses: readonly Address[]): void {
     for (const address of addresses) {
       const isNew =
-        !this.claimed.addresses.has(addressKey(address)) ||
-        claims.find(address)?.owner !== this.server;
+        !this.claimed.addresses.has(addressKey(address)) || claimAt(address)?.owner !== this.server;
       if (isNew) this.claimed.add(address);
     }
   }
@@ -122,15 +126,16 @@ export class Ports {
   release(): void {
     this.vacate();
     this.claimed.close();
-    for (const [key, server] of claims.listening) {
-      if (server !== this.server) continue;
-      claims.listening.delete(key);
-      claims.vacated.add(key);
-    }
+    deleteRows('port', this.server);
+    this.loopbackPorts.forEach(markVacated);
   }
 
   private vacate(): void {
-    if (!this.claimed.isOpen) return;
-    for (const key of this.claimed.addresses.keys()) claims.vacated.add(key);
+    if (this.claimed.isOpen) this.claimed.addresses.forEach(markVacated);
   }
+}
+
+function markVacated({ host, port }: Address): void {
+  if (rowAt({ host, port }, ['vacated']) === undefined)
+    addRow({ kind: 'vacated', address: { host, port }, target: () => undefined });
 }

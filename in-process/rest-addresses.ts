@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import { LOOPBACK_ADDRESS } from '../protocol/connection.js';
 import type { Address } from '../redirect/address.js';
-import { claims } from './connection/claimed-addresses.js';
+import { claimAt } from './connection/claimed-addresses.js';
 import type { LocalServer } from './connection/route.js';
 import { ServerClaims } from './server-claims.js';
 
@@ -34,7 +34,7 @@ export class RestAddresses {
 
   /** Ends the connections if another server has taken an address over: `fetch` would go on using them. */
   dropIfDisplaced(isDefault: boolean): void {
-    const isLost = (address: Address) => claims.find(address)?.owner !== this.server;
+    const isLost = (address: Address) => claimAt(address)?.owner !== this.server;
     if ([...this.claimed.addresses.values()].some(isLost) || (this.isUsedAsDefault && !isDefault))
       this.drop();
   }

@@ -49,7 +49,7 @@ import type { Server } from '../server/server.js';
 import type { StartupPlan } from '../server/startup/plan.js';
 import type { Checkpoint } from './checkpoint.js';
 import { CommandHistory } from './command-history.js';
-import { claims, leaveAddress } from './connection/claimed-addresses.js';
+import { addRow, leaveAddress } from './connection/claimed-addresses.js';
 import { EngineStream } from './connection/engine-stream.js';
 import { defineCommand } from './define-command.js';
 import { withData } from './direct-access.js';
@@ -421,7 +421,7 @@ export class ValkeyServer<C extends Clock = Clock> implements Api.ValkeyServer<C
   private get interception(): Interception {
     if (this.installed === null) {
       this.installed = new Interception(this.engine, this.network, (address) =>
-        claims.add({ address, owner: this, destination: () => ({ server: this }) }),
+        addRow({ kind: 'claim', address, owner: this, target: () => ({ server: this }) }),
       );
     }
     return this.installed;

@@ -16,53 +16,47 @@ import { runInThisContext } from 'node:vm';
 import type { UrlLogin } from '../protocol/connection.js';
 import { nextIteration } from '../runtime/event-loop.js';
 import { type Address, addressKey, hostKey, isHostName, isIpHost } from './address.js';
+import {
+  AddressTable,
+  type ConnectCall,
+  destinationOf,
+  type Row,
+  type RowKind,
+  SOCKET_ORDER,
+} from './address-table.js';
 import { connectError } from './connect-error.js';
 import type { FollowedTests } from './followed-tests.js';
 import { OwnSockets } from './own-sockets.js';
 import { ReplacedMethod } from './replaced-method.js';
-import type { Routes } from './routes.js';
-import { destinationOf, type SocketPath } from './routing.js';
+import type { FileVariables, Routes, ServerId } from './routes.js';
 import type { Env } from './variables.js';
-
-export type ConnectListener = (() => void) | undefined;
-
-/** The servers of one realm. jest gives each test file a realm of its own. */
-export interface AddressRouter {
-  /** Connects the socket to one of the servers. Returns undefined if none of them has the address. */
-  link(socket: Socket, address: Address, listener: ConnectListener): Socket | undefined;
-  hasHost(host: string): boolean;
-  has(address: Address): boolean;
-}
 
 /** `valkey-ts/register`, which serves its addresses when no other server does. */
 export interface Preset {
   /** The contents of `valkey-ts.config.json`. */
   readonly file: { readonly allow: readonly string[] } | null;
-  /** Once they have, a client that they left open does not keep the process alive. */
-  haveTestsEnded: boolean;
   /** Whether it leaves its addresses to the server of the test that started this process or thread. */
   isDormant: boolean;
+  /** Whether only the order of connections has decided which address leads to the first server. */
+  readonly isUndecided: boolean;
   /** Whether this process only starts the tests, so that its children need servers of their own. */
   isLauncher(): boolean;
-  /** Guards the addresses that have appeared in the environment since the last call. */
-  update(): void;
-  /** Undefined if the preset does not serve the address. */
-  serviceAt(address: Address): PresetService | undefined;
+  /** Adds the addresses that have appeared in the environment since the last call. @param more - Further variables. */
+  update(more?: Env): void;
+  /** Call it for a connection to one of its addresses, which keeps its server from then on. */
+  serviceAt(address: Address): PresetService;
   /** Whether a variable names a REST API. */
   servesRest(): boolean;
-  link(socket: Socket, address: Address, listener: ConnectListener): Socket;
 }
 
 /** What the preset serves at an address. */
 export interface PresetService {
+  readonly server: ServerId;
+  /** The address that it stands for, among those of that server. */
+  readonly address: Address;
   /** The logins that the environment has for the address. */
   readonly logins: readonly UrlLogin[];
-  /** The position of the server in the file; 0 without a file. */
-  readonly index: number;
-  /** The served address that it stands for. */
-  readonly address: Address;
-  /** Whether it stands for the REST API. */
-  readonly isRest?: boolean;
+  readonly isRest: boolean;
 }
 
 /** The files of the project whose tests this thread runs. */
@@ -72,21 +66,12 @@ export interface GuardedProject {
   readonly allow: readonly string[];
   /** All variables of the usual `.env` files. */
   readonly preferred: Env;
-  /** Those that name a server. @param isEverywhere - Whether to search for the other `.env` files too. */
-  variables(isEverywhere: boolean): Env;
+  /** Those that name a server, for a program that starts in this directory. */
+  variablesAt(directory: string): FileVariables;
 }
 
 /** The servers of other processes, and the rest of the network: see redirector.ts. */
 export interface Outside {
-  /** The loopback port to which an ancestor has redirected the address. */
-  portAt(address: Address): number | undefined;
-  /** Connects a socket to that port. @param dial - Does so with Node's own method. */
-  link(
-    socket: Socket,
-    address: Address,
-    listener: ConnectListener,
-    dial: (to: Address) => void,
-  ): void;
   /** Called before a connection is routed. */
   isolate(): void;
   /** The address of the first test server, if a request to this one would be rejected. */
@@ -99,8 +84,6 @@ export interface Outside {
   announceContainer(port: number): () => void;
   /** Whether a container of the run listens at the address. */
   isContainer(address: Address): boolean;
-  /** Whether a socket to the address stays within the run. */
-  leadsToTestServer(address: Address): boolean;
   /** Prints the message, and returns the error for a socket. */
   refusal(address: Address, message: string): Error;
   /** Called by each entry point for tests. Only the first call reads. */
@@ -128,17 +111,18 @@ class AddressGuard {
   /** Set by the preload. From then on, requests that would leave the run are rejected. */
   outside: Outside | null = null;
   preset: Preset | null = null;
+  /** Once the tests of the thread have ended, a client that they left open does not keep the process alive. */
+  haveTestsEnded = false;
   /** The preset of the main realm, which a runner's global setup and teardown use. */
   private threadPreset: Preset | null = null;
-  /** By `addressKey`. */
-  private readonly guarded = new Map<string, Address>();
+  readonly table = new AddressTable(() => this.updateMethods());
   /** Other addresses that DNS has shown to be the same as a guarded one, by `addressKey`. */
   private readonly aliases = new Map<string, Address>();
   /** The IP addresses of guarded names, once they were needed. */
   private readonly resolved = new Map<string, Promise<readonly string[]>>();
   /** The names that have a stand-in IP address, in the order of those addresses. */
   private readonly standIns: string[] = [];
-  private readonly routers = new Set<AddressRouter>();
+  private readonly linked = new WeakSet<Socket>();
   private readonly sockets = new OwnSockets();
   private readonly methods = [
     new ReplacedMethod(Socket.prototype, 'connect', (socket, args, original) =>
@@ -185,35 +169,21 @@ class AddressGuard {
     // The caller's object would keep the realm of its test file in memory.
     const address = { host, port };
     if (port !== 0 && isHostName(host) && !this.hasHost(host)) this.reachLoadedClients();
-    this.guarded.set(addressKey(address), address);
-    this.updateMethods();
+    if (!this.has(address, 'guard')) this.table.add({ kind: 'guard', address });
   }
 
+  /** The addresses that must not reach the network. */
   guardedAddresses(): Address[] {
-    return [...this.guarded.values()];
-  }
-
-  isClaimed(address: Address): boolean {
-    return [...this.routers].some((router) => router.has(address));
+    return this.table.rows.flatMap(({ address, kind }) => (kind === 'guard' ? address : []));
   }
 
   /** Lets connections to the address use the network again, unless an ancestor has redirected it. */
   release(address: Address): void {
-    if (this.outside?.portAt(address) !== undefined) return;
+    if (this.has(address, 'route')) return;
     this.activePreset?.update();
-    this.guarded.delete(addressKey(address));
+    const rows = this.table.at(address).filter(({ kind }) => kind === 'guard' || kind === 'preset');
+    this.table.delete((row) => rows.includes(row));
     this.aliases.clear();
-    this.updateMethods();
-  }
-
-  addRouter(router: AddressRouter): void {
-    this.routers.add(router);
-    this.updateMethods();
-  }
-
-  deleteRouter(router: AddressRouter): void {
-    this.routers.delete(router);
-    this.updateMethods();
   }
 
   /** Replaces the preset of an earlier test file. @returns A function that removes this one. */
@@ -223,14 +193,27 @@ class AddressGuard {
     this.updateMethods();
     return () => {
       if (this.preset === preset) this.preset = this.threadPreset;
+      this.table.delete(({ owner }) => owner === preset);
     };
   }
 
-  /** As `Preset.serviceAt`; undefined without a preset. */
-  presetServiceAt(address: Address): PresetService | undefined {
+  /** The rows of an address that count now. */
+  rowsAt(address: Address): Row[] {
     const preset = this.activePreset;
     preset?.update();
-    return this.guarded.has(addressKey(address)) ? preset?.serviceAt(address) : undefined;
+    const rows = this.table
+      .at(address)
+      .filter(({ kind, owner }) => kind !== 'preset' || owner === preset);
+    const isKept = destinationOf(rows, SOCKET_ORDER) !== undefined;
+    const host = isKept ? this.sockets.listeningHostAt(address) : undefined;
+    if (host === undefined) return rows;
+    // Only the listener's own IP address is safe: `localhost` may also resolve to that of a real server.
+    const own = { host, port: address.port };
+    return [...rows, { kind: 'listener', address: own, link: (_, { dial }) => dial(own) }];
+  }
+
+  private has(address: Address, wanted: RowKind): boolean {
+    return this.table.at(address).some(({ kind }) => kind === wanted);
   }
 
   get closedListeners(): number {
@@ -252,43 +235,32 @@ class AddressGuard {
     if (!this.isListeningAt(address)) this.sockets.destroyTo(address, onFound);
   }
 
-  hasHost(host: string): boolean {
-    const key = hostKey(host);
-    const isGuarded = [...this.guarded.values()].some((one) => hostKey(one.host) === key);
-    return isGuarded || [...this.routers].some((router) => router.hasHost(key));
+  private hasHost(host: string, kinds: readonly RowKind[] = ['claim', 'guard']): boolean {
+    const isIt = ({ address, kind }: Row) =>
+      kinds.includes(kind) && hostKey(address.host) === hostKey(host);
+    return this.table.rows.some(isIt);
   }
 
   private updateMethods(): void {
-    const isNeeded = this.guarded.size + this.routers.size > 0 || this.outside !== null;
+    const isNeeded =
+      this.outside !== null || destinationOf(this.table.rows, SOCKET_ORDER) !== undefined;
     for (const method of this.methods) {
       if (isNeeded) method.install();
       else method.restore();
     }
   }
 
-  /** Where a connection goes now. */
-  find(given: Address): {
-    address: Address;
-    destination: SocketPath;
-    ownHost: string | undefined;
-    router: AddressRouter | undefined;
-  } {
-    const { activePreset: preset, outside } = this;
-    outside?.isolate();
-    outside?.tests?.look();
-    preset?.update();
+  /** Where a socket goes now. Without a row, it uses the network. */
+  find(given: Address): { address: Address; row: Row | undefined } {
+    this.outside?.isolate();
+    this.outside?.tests?.look();
     const address = this.aliases.get(addressKey(given)) ?? this.withoutStandIn(given);
-    const router = [...this.routers].findLast((one) => one.has(address));
-    const isGuarded = this.guarded.has(addressKey(address));
-    const ownHost = isGuarded && !router ? this.sockets.listeningHostAt(address) : undefined;
-    const destination = destinationOf({
-      isClaimed: router !== undefined,
-      isGuarded,
-      hasListener: ownHost !== undefined,
-      isServedByPreset: preset?.serviceAt(address) !== undefined,
-      isRouted: outside?.portAt(address) !== undefined,
-    });
-    return { address, destination, ownHost, router };
+    return { address, row: destinationOf(this.rowsAt(address), SOCKET_ORDER) };
+  }
+
+  /** Whether a row has led this socket to a test server. */
+  hasLinked(socket: Socket): boolean {
+    return this.linked.has(socket);
   }
 
   /** @returns Undefined if the call is none of the guard's business. */
@@ -296,25 +268,20 @@ class AddressGuard {
     const { address: given, listener, options } = readArguments(args);
     const dial = (changes: ConnectOptions) =>
       Reflect.apply(original, socket, [{ ...options, ...changes }, listener]);
-    const { activePreset: preset, outside } = this;
-    const { address, destination, ownHost, router } = this.find(given);
+    const { address, row } = this.find(given);
     const refuse = (error: Error) => {
       const lookup: LookupFunction = (_host, _options, done) =>
         nextIteration(() => done(error, []));
       return dial({ host: PLACEHOLDER_HOST, port: address.port, path: undefined, lookup });
     };
-    if (destination === 'claim') return router?.link(socket, address, listener);
-    // Only the listener's own IP address is safe: `localhost` may also resolve to that of a real server.
-    if (destination === 'listener') return dial({ host: ownHost, localAddress: undefined });
-    if (destination === 'preset') return preset?.link(socket, address, listener);
-    if (destination === 'ancestor') {
-      outside?.link(socket, address, listener, (to) =>
-        dial({ ...to, path: undefined, localAddress: undefined }),
-      );
+    if (row?.link !== undefined) {
+      this.linked.add(socket);
+      const dialTo = (to: Address) => dial({ ...to, path: undefined, localAddress: undefined });
+      row.link(socket, { address, listener, dial: dialTo });
       return socket;
     }
-    if (destination === 'nowhere') return refuse(refusalOf(address));
-    const refusal = outside?.watch(socket, address);
+    if (row !== undefined) return refuse(refusalOf(address));
+    const refusal = this.outside?.watch(socket, address);
     if (refusal !== undefined) return refuse(refusal);
     const suspects = this.possibleAliasesOf(address);
     if (suspects.length === 0 || this.isListeningAt(address)) {
@@ -330,7 +297,7 @@ class AddressGuard {
    */
   private possibleAliasesOf({ host, port }: Address): Address[] {
     if (port === 0) return [];
-    return [...this.guarded.values()].filter(
+    return this.guardedAddresses().filter(
       (one) => one.port === port && isHostName(one.host) !== isHostName(host),
     );
   }
@@ -373,7 +340,7 @@ class AddressGuard {
   private lookUp(host: unknown): Promise<dns.LookupAddress> | undefined {
     this.activePreset?.update();
     if (typeof host !== 'string' || !isHostName(host) || !this.hasHost(host)) return undefined;
-    const isOwn = this.activePreset || [...this.routers].some((one) => one.hasHost(hostKey(host)));
+    const isOwn = this.activePreset || this.hasHost(host, ['claim']);
     const announced = isOwn ? undefined : this.outside?.routes?.ips?.[hostKey(host)];
     if (typeof announced === 'string') return Promise.resolve({ address: announced, family: 4 });
     if (!this.standIns.includes(host)) this.standIns.push(host);
@@ -406,7 +373,7 @@ function readArguments(args: readonly unknown[]) {
   const address: Address = path
     ? { host: String(path), port: 0 }
     : { host: typeof host === 'string' && host !== '' ? host : 'localhost', port: Number(port) };
-  const listener = given.find((arg) => typeof arg === 'function') as ConnectListener;
+  const listener = given.find((arg) => typeof arg === 'function') as ConnectCall['listener'];
   return { address, listener, options };
 }
 
@@ -417,7 +384,7 @@ function optionsOf(first: unknown, second: unknown): ConnectOptions {
 }
 
 /** One guard for the thread, because Node's methods are global too. The engine and the preset each have this code. */
-const GUARD = Symbol.for('valkey-ts address guard 3');
+const GUARD = Symbol.for('valkey-ts address guard 4');
 const globals = runInThisContext('globalThis') as { [GUARD]?: AddressGuard };
 globals[GUARD] ??= new AddressGuard();
 export const addressGuard: AddressGuard = globals[GUARD];

@@ -1,16 +1,17 @@
 /** Gives a child process that has no preload the variables that lead it to the test servers. */
 import { orElse } from '../runtime/probes.js';
-import { type Address, addressKey, isHttpUrl, loopbackAt, readAddress } from './address.js';
+import { additionsTo } from './additions.js';
+import { type Address, addressKey, loopbackAt, readAddress } from './address.js';
 import { isLocal, mayBeTaken } from './local-servers.js';
 import { addUsualVariables, isPathOnly, repoint } from './repoint.js';
 import { NO_SERVER_PORT, type Routes, routedPort } from './routes.js';
-import { isAllowed } from './routing.js';
+import { howToAllow, isAllowed } from './routing.js';
 import { DEFAULT_ADDRESS, type Env, isAllowedVariable, type NamedAddress } from './variables.js';
 
 /** Changes the variables whose address has a route. @param unrouted - Returns the port for another, if it is to change too. */
 export function followRoutes(
   env: Env,
-  { allow, listening, ports }: Routes,
+  { listening, ports, rules: { allow } }: Routes,
   unrouted: (named: NamedAddress, address: Address) => number | undefined = () => undefined,
 ): void {
   repoint(env, {
@@ -44,7 +45,7 @@ export function checkCommand(commandLine: string, routes: Routes): void {
     const isServed = key === addressKey(DEFAULT_ADDRESS) || routedPort(routes.ports, address);
     if (!isServed || !isHarmful(address, routes)) continue;
     throw new Error(
-      `valkey-ts: ${client} would reach the real server at ${key}. Let its shell expand -u "$REDIS_URL", which leads to the test's server, or list the address under "allow" in valkey-ts.config.json.`,
+      `valkey-ts: ${client} would reach the real server at ${key}. Let its shell expand -u "$REDIS_URL", which leads to the test's server, or ${howToAllow(address)}.`,
     );
   }
 }
@@ -60,24 +61,24 @@ function addressOfClient(args: string): Address | undefined {
 
 /** A local address without a server may be that of one which the child is to start. */
 function isHarmful(address: Address, routes: Routes): boolean {
-  return !isAllowed(address, [], routes) && (!isLocal(address) || mayBeTaken(address));
+  return !isAllowed(address, [], routes.rules) && (!isLocal(address) || mayBeTaken(address));
 }
 
-/** @returns The variables that were missing, and have been added. */
+/** @returns The variables that it has added, and that a Node process removes again. */
 export function secureVariables(env: Env, routes: Routes): Env {
-  const given = new Set(Object.keys(env));
-  const first = routes.ports[0]?.to ?? NO_SERVER_PORT;
-  for (const [name, value] of Object.entries(routes.variables)) env[name] ??= value;
-  followRoutes(env, routes, (named, address) => {
-    if (isAllowedVariable(named, routes.allow) || !isHarmful(address, routes)) return undefined;
-    return given.has(named.name) || isHttpUrl(named.url) ? NO_SERVER_PORT : first;
-  });
+  const given = { ...env };
+  const { disputed, values } = routes.variables;
+  const isReal = (named: NamedAddress): boolean => isAllowedVariable(named, routes.rules.allow);
+  for (const [name, value] of Object.entries(values)) env[name] ??= value;
+  followRoutes(env, routes, (named, address) =>
+    isReal(named) || !isHarmful(address, routes) ? undefined : NO_SERVER_PORT,
+  );
   if (
     !routes.listening?.includes(addressKey(DEFAULT_ADDRESS)) &&
     isHarmful(DEFAULT_ADDRESS, routes)
   ) {
-    const to = loopbackAt(routedPort(routes.ports, DEFAULT_ADDRESS) ?? first);
-    addUsualVariables(env, to, (named) => isAllowedVariable(named, routes.allow));
+    const port = routedPort(routes.ports, DEFAULT_ADDRESS) ?? routes.ports[0]?.to;
+    addUsualVariables(env, loopbackAt(port ?? NO_SERVER_PORT), { isReal, unset: disputed });
   }
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !given.has(name)));
+  return additionsTo(given, env);
 }

@@ -1,9 +1,11 @@
 /** Passes the routes and the preload to each child process and worker thread, even if it gets its own environment. */
 
 import { createRequire, syncBuiltinESMExports } from 'node:module';
-import { sep } from 'node:path';
+import { resolve, sep } from 'node:path';
+import { fileURLToPath, URL } from 'node:url';
 import type { WorkerOptions } from 'node:worker_threads';
 import { codeOf } from '../runtime/thrown.js';
+import { optionsOfFiles } from './additions.js';
 import { checkCommand, secureVariables } from './child-variables.js';
 import { preloadFlag, withPreload } from './node-options.js';
 import { ReplacedMethod } from './replaced-method.js';
@@ -12,11 +14,17 @@ import { preferWrapper } from './run-directory.js';
 import type { Env } from './variables.js';
 
 type Threads = typeof import('node:worker_threads');
-/** Returns the routes for a new descendant. `isBlocking`: this thread waits for its exit. */
-type RoutesFor = (isBlocking: boolean, entry: string) => Routes;
+
+export interface Descendant {
+  /** Its command line, or the file of the thread. */
+  readonly entry: string;
+  readonly cwd: string;
+  /** Whether this thread waits for its exit. */
+  readonly isBlocking: boolean;
+}
 
 /** @param preload - The path of the file that applies the routes. */
-export function passToDescendants(preload: string, routesFor: RoutesFor): void {
+export function passToDescendants(preload: string, routesFor: (child: Descendant) => Routes): void {
   // An import would give this bundle's copies of the modules.
   const require = createRequire(preload);
   const processes = require('node:child_process') as typeof import('node:child_process');
@@ -29,10 +37,12 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     given: Env,
     isBlocking: boolean,
     args: readonly unknown[] = [],
+    directory: unknown = '',
   ): Env => {
     // Another run is a nested `valkey-ts exec`. Other routes of the same run are stale: a test runner has copied them.
     if ((runIn(given) ?? ownRun) !== ownRun) return given;
-    const routes = routesFor(isBlocking, isBlocking ? '' : args.join(' '));
+    const cwd = pathOf(directory);
+    const routes = routesFor({ cwd, entry: isBlocking ? '' : args.join(' '), isBlocking });
     const env: Env = {};
     // Like Node, this includes inherited properties.
     for (const name in given) env[name] = given[name];
@@ -41,20 +51,25 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
     if (!isNode) checkCommand(args.join(' '), routes);
     const added = isNode ? undefined : secureVariables(env, routes);
     env[ROUTES_VARIABLE] = JSON.stringify({ ...routes, added });
-    if (hasFile) env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, preloadFlag(preload, routes.run));
-    if (routes.run !== undefined) preferWrapper(env, routes.run);
+    const flag = preloadFlag(preload, routes.run?.directory);
+    if (hasFile) env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
+    if (isNode && env.NODE_OPTIONS === flag)
+      Object.assign(env, optionsOfFiles(flag, args.map(String), cwd));
+    if (routes.run !== undefined) preferWrapper(env, routes.run.directory);
     return env;
   };
 
   // `spawn`, `fork`, `exec` and `execFile` all call this method.
   new ReplacedMethod(processes.ChildProcess.prototype, 'spawn', (_, [given]) => {
-    const options = given as { args?: string[]; file?: string; envPairs?: string[] } | undefined;
+    const options = given as
+      | { args?: string[]; cwd?: unknown; file?: string; envPairs?: string[] }
+      | undefined;
     if (!Array.isArray(options?.envPairs)) return;
     const pairs = options.envPairs.map(
       (pair) => /^(.[^=]*)=(.*)$/s.exec(pair)?.slice(1) ?? ['', ''],
     );
     const before = Object.fromEntries(pairs);
-    const env = envFor(options.file, before, false, options.args);
+    const env = envFor(options.file, before, false, options.args, options.cwd);
     if (env !== before) options.envPairs = Object.entries(env).map((pair) => pair.join('='));
   }).install();
 
@@ -63,19 +78,30 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
       const isOptions = (arg: unknown) =>
         typeof arg === 'object' && arg !== null && !Array.isArray(arg);
       const at = name !== 'execSync' && !isOptions(args[1]) ? 2 : 1;
-      const options = (args[at] ?? {}) as { env?: Env };
+      const options = (args[at] ?? {}) as { cwd?: unknown; env?: Env };
       if (!isOptions(options)) return;
       const words = [args[0], ...(Array.isArray(args[1]) ? args[1] : [])];
-      args[at] = { ...options, env: envFor(args[0], options.env ?? process.env, true, words) };
+      args[at] = {
+        ...options,
+        env: envFor(args[0], options.env ?? process.env, true, words, options.cwd),
+      };
     }).install();
   }
 
-  const threads = require('node:worker_threads') as { -readonly [K in keyof Threads]: Threads[K] };
+  passToThreads(require('node:worker_threads'), hasFile ? preload : undefined, routesFor);
+  syncBuiltinESMExports();
+}
+
+function passToThreads(
+  threads: { -readonly [K in keyof Threads]: Threads[K] },
+  preload: string | undefined,
+  routesFor: (child: Descendant) => Routes,
+): void {
   threads.Worker = new Proxy(threads.Worker, {
     construct(Worker, [file, options = {}], Class) {
-      const routes = routesFor(false, String(file));
+      const routes = routesFor({ cwd: process.cwd(), entry: String(file), isBlocking: false });
       threads.setEnvironmentData(ROUTES_VARIABLE, JSON.stringify(routes));
-      for (const changes of hasFile ? waysToPreload(options, preload, routes) : []) {
+      for (const changes of preload ? waysToPreload(options, preload, routes) : []) {
         try {
           return Reflect.construct(Worker, [file, { ...options, ...changes }], Class);
         } catch (error) {
@@ -85,12 +111,14 @@ export function passToDescendants(preload: string, routesFor: RoutesFor): void {
       return Reflect.construct(Worker, [file, options], Class);
     },
   });
-  syncBuiltinESMExports();
 }
+
+const pathOf = (cwd: unknown): string =>
+  resolve(cwd instanceof URL ? fileURLToPath(cwd) : String(cwd ?? ''));
 
 /** The run directory in the routes, as JSON. */
 function runIn(env: Env): string | undefined {
-  return /"run":("(?:\\.|[^"\\])*")/.exec(env[ROUTES_VARIABLE] ?? '')?.[1];
+  return /"directory":("(?:\\.|[^"\\])*")/.exec(env[ROUTES_VARIABLE] ?? '')?.[1];
 }
 
 /** Options that make a worker run the preload, best first. Node rejects those that repeat a flag for the whole process. */
@@ -100,7 +128,7 @@ function waysToPreload(
   { run }: Routes,
 ): WorkerOptions[] {
   const variables = typeof env === 'object' && env !== null ? env : process.env;
-  const flag = preloadFlag(preload, run);
+  const flag = preloadFlag(preload, run?.directory);
   if (variables.NODE_OPTIONS?.includes(flag)) return [];
   const NODE_OPTIONS = withPreload(variables.NODE_OPTIONS, flag);
   const flags = ['--require', preload];

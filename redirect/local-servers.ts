@@ -60,13 +60,3 @@ function errorOfListening({ host, port }: Address): string {
     return codeOf(error);
   }
 }
-
-/** The first remedy for a server that is in the way, as commands to paste. */
-export function howToStop({ host, port }: Address): string {
-  const option =
-    port === 0
-      ? `-s '${host.replaceAll("'", "'\\''")}'`
-      : `${isLocalhost({ host, port }) ? '' : `-h ${host} `}-p ${port}`;
-  const container = port === 0 ? '' : `\n    docker stop $(docker ps -q --filter publish=${port})`;
-  return `  Stop that server with one of:${container}\n    npx valkey-ts cli ${option} shutdown`;
-}

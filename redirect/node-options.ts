@@ -15,7 +15,12 @@ export const TRIED_NODES = 'VALKEY_TS_TRIED_NODES';
 export function preloadFlag(preload: string, run: string | undefined): string {
   const detour = run ? [RUN_SEGMENT + Buffer.from(run).toString('base64url'), '..'] : [];
   const path = [dirname(preload), ...detour, basename(preload)].join(sep);
-  return `--require=${/[\s"\\]/.test(path) ? `"${path.replace(/["\\]/g, '\\$&')}"` : path}`;
+  return `--require=${quotedOption(path)}`;
+}
+
+/** A value as `NODE_OPTIONS` needs it. */
+export function quotedOption(value: string): string {
+  return /[\s"\\]/.test(value) ? `"${value.replace(/["\\]/g, '\\$&')}"` : value;
 }
 
 /** The run directory of the innermost `valkey-ts exec`. */

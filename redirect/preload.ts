@@ -21,7 +21,7 @@ export function followTests(): FollowedTests {
   return outside.tests;
 }
 
-if (outside.routes?.reportsTests) followTests();
+if (outside.routes?.report) followTests();
 
 /** mocha reads this export of a module that it has loaded with `--require`, which `exec` puts into `MOCHA_OPTIONS`. */
 export const mochaHooks = {

@@ -8,18 +8,20 @@ import { createRequire } from 'node:module';
 import { connect, type Socket } from 'node:net';
 import { setEnvironmentData } from 'node:worker_threads';
 import { LOOPBACK_ADDRESS } from '../protocol/connection.js';
-import { type Address, addressKey, DEFAULT_PORT, formatAddress, realPath } from './address.js';
 import {
-  addressGuard,
-  type ConnectListener,
-  type GuardedProject,
-  type Outside,
-  refusalOf,
-} from './address-guard.js';
+  type Address,
+  addressKey,
+  DEFAULT_PORT,
+  formatAddress,
+  loopbackAt,
+  realPath,
+} from './address.js';
+import { addressGuard, type GuardedProject, type Outside, refusalOf } from './address-guard.js';
+import { type ConnectCall, destinationOf, SOCKET_ORDER } from './address-table.js';
 import { guardBunClient } from './bun-client.js';
 import { followRoutes } from './child-variables.js';
 import { connectError } from './connect-error.js';
-import { passToDescendants } from './descendants.js';
+import { type Descendant, passToDescendants } from './descendants.js';
 import { FailedConnections } from './failed-connections.js';
 import type { FollowedTests } from './followed-tests.js';
 import { Gateways } from './gateways.js';
@@ -29,6 +31,7 @@ import type { NamedSocket } from './own-sockets.js';
 import { ReplacedMethod } from './replaced-method.js';
 import { RequestGuard } from './request-guard.js';
 import {
+  type GuardRules,
   NO_SERVER_PORT,
   type PortRoute,
   ROUTES_VARIABLE,
@@ -36,7 +39,7 @@ import {
   routedPort,
   workerId,
 } from './routes.js';
-import { isAllowed, isolationOf } from './routing.js';
+import { howToAllow, isAllowed, isolationOf } from './routing.js';
 import { appendEvent, isMarkedDown } from './run-directory.js';
 import { linkSocket } from './socket-link.js';
 import {
@@ -45,7 +48,7 @@ import {
   newStartedDirectory,
   startedAddresses,
 } from './started-servers.js';
-import { addressesIn, type Env, isRestHost, VARIABLE_NAME } from './variables.js';
+import { addressesIn, isRestHost, VARIABLE_NAME } from './variables.js';
 import { requestServers } from './worker-servers.js';
 
 /** Limits the memory for messages that are printed only once. */
@@ -59,8 +62,7 @@ export class Redirector implements Outside, NativeRouter {
   tests?: FollowedTests;
   /** For `Routes`, once there is a descendant or a container. */
   private started: string | undefined;
-  private fileVariables: Env | undefined;
-  private readonly requests = new RequestGuard();
+  private readonly requests = new RequestGuard((...request) => this.judgeHttp(...request));
   private readonly failures: FailedConnections | undefined;
   private readonly gateways = new Gateways();
   private readonly messages = new Set<string>();
@@ -72,8 +74,8 @@ export class Redirector implements Outside, NativeRouter {
     this.failures = this.routes?.run
       ? new FailedConnections((address) => !this.isAllowed(address))
       : undefined;
-    for (const address of this.routes?.ports ?? []) addressGuard.protect(address);
-    passToDescendants(preload, (isBlocking, entry) => this.routesForDescendant(isBlocking, entry));
+    this.enterRoutes();
+    passToDescendants(preload, (child) => this.routesFor(child));
     this.isolate();
     guardBunClient(this);
     new ReplacedMethod(process, 'dlopen', (_, args, original) => {
@@ -84,15 +86,27 @@ export class Redirector implements Outside, NativeRouter {
     if (this.routes === null) this.guardEarlierClients(preload);
   }
 
+  private enterRoutes(): void {
+    const { table } = addressGuard;
+    table.delete(({ kind }) => kind === 'route');
+    for (const route of this.routes?.ports ?? []) {
+      addressGuard.protect(route);
+      const link = (socket: Socket, call: ConnectCall) => this.link(socket, call, route.to);
+      table.add({ kind: 'route', address: route, link });
+    }
+  }
+
   /** A test may have imported its application before our entry point. */
   private guardEarlierClients(preload: string): void {
     for (const socket of addressGuard.openClients()) {
-      this.requests.watch(socket, (writer: NamedSocket) => {
+      this.requests.watch(socket, (writer: NamedSocket, target) => {
         const host =
           writer._host ??
           writer.remoteAddress ??
           'a Unix socket that was opened before valkey-ts was imported';
-        return this.judge({ host, port: writer.remotePort ?? 0 }, writer);
+        return target
+          ? this.judge(target)
+          : this.judge({ host, port: writer.remotePort ?? 0 }, writer);
       });
     }
     for (const [path, loaded] of Object.entries(createRequire(preload).cache))
@@ -108,16 +122,16 @@ export class Redirector implements Outside, NativeRouter {
     const { routes } = this;
     if (!routes?.isolation || (routes.isolation === 'possible' && workerId(process.env) === ''))
       return;
-    const ports = requestServers(routes.run as string);
-    const own = routes.own.filter((key) => !ports.map(addressKey).includes(key));
+    const ports = requestServers(routes.run?.directory as string);
+    const own = routes.rules.own.filter((key) => !ports.map(addressKey).includes(key));
     this.routes = {
       ...routes,
       ports,
-      own,
+      rules: { ...routes.rules, own },
       isolation: undefined,
       listening: routes.listening && [],
     };
-    for (const address of ports) addressGuard.protect(address);
+    this.enterRoutes();
     // Node starts the thread of module hooks without the constructor that passes the routes on.
     process.env[ROUTES_VARIABLE] = JSON.stringify(this.routes);
     setEnvironmentData(ROUTES_VARIABLE, process.env[ROUTES_VARIABLE]);
@@ -129,7 +143,7 @@ export class Redirector implements Outside, NativeRouter {
     });
   }
 
-  portAt(address: Address): number | undefined {
+  private portAt(address: Address): number | undefined {
     return routedPort(this.routes?.ports ?? [], address);
   }
 
@@ -144,56 +158,49 @@ export class Redirector implements Outside, NativeRouter {
   }
 
   announceContainer(port: number): () => void {
-    this.started ??= this.routes?.started ?? newStartedDirectory();
+    this.started ??= this.routes?.rules.started ?? newStartedDirectory();
     return announceContainer(this.started, port);
   }
 
   isContainer(address: Address): boolean {
-    const listed = containerAddresses(this.routes?.started ?? this.started);
+    const listed = containerAddresses(this.routes?.rules.started ?? this.started);
     return listed.map(addressKey).includes(addressKey(address));
   }
 
-  leadsToTestServer(address: Address): boolean {
-    return addressGuard.find(address).destination !== 'network' || this.isOwn(address);
-  }
-
   routeNative(given: Address): Address {
-    const { address, destination, ownHost = '' } = addressGuard.find(given);
-    if (destination === 'nowhere')
+    const { address, row } = addressGuard.find(given);
+    if (row?.kind === 'guard')
       throw this.reject(
         `refused a connection to ${formatAddress(address)}: ${refusalOf(address).cause}`,
       );
-    if (destination === 'network') {
+    if (row === undefined) {
       const error = this.judge(address);
       if (error === undefined) return given;
       throw error;
     }
-    if (destination === 'listener')
-      return ownHost === given.host ? given : { ...given, host: ownHost };
-    const isDirect = destination === 'ancestor' && !this.routes?.hasPrograms;
-    const port = isDirect ? (this.portAt(address) as number) : this.gateways.portFor(address);
-    return { host: LOOPBACK_ADDRESS, port };
+    if (row.kind === 'listener') return row.address.host === given.host ? given : row.address;
+    const isDirect = row.kind === 'route' && !this.routes?.run?.hasPrograms;
+    return loopbackAt(isDirect ? (this.portAt(address) as number) : this.gateways.portFor(address));
   }
 
-  link(
-    socket: Socket,
-    address: Address,
-    listener: ConnectListener,
-    dial: (to: Address) => void,
-  ): void {
-    const { hasPrograms, run, started: directory } = this.routes ?? {};
+  /** Connects a socket to the port of a route. */
+  private link(socket: Socket, { address, dial, listener }: ConnectCall, port: number): void {
+    const { rules, run } = this.routes as Routes;
     const isAtAddress = (one: Address) => one.port !== 0 && addressKey(one) === addressKey(address);
-    const started = hasPrograms && startedAddresses(directory).find(isAtAddress);
+    const started = run?.hasPrograms && startedAddresses(rules.started).find(isAtAddress);
     if (started)
       return dial({ ...started, host: started.host.replace(/^0\.0\.0\.0$/, LOOPBACK_ADDRESS) });
-    const to = { host: LOOPBACK_ADDRESS, port: this.portAt(address) as number };
+    const to = loopbackAt(port);
     const isServed = to.port !== NO_SERVER_PORT;
     if (this.isVitestItself()) {
       const report = () =>
-        appendEvent(this.routes?.run, { kind: 'vitest-connected', localPort: socket.localPort });
+        appendEvent(this.routes?.run?.directory, {
+          kind: 'vitest-connected',
+          localPort: socket.localPort,
+        });
       socket.prependOnceListener('connect', report);
     }
-    const isDown = isMarkedDown(run, to.port);
+    const isDown = isMarkedDown(run?.directory, to.port);
     if (isServed && !isDown && !('encrypted' in socket)) {
       this.nameWorkerOf(socket);
       return dial(to);
@@ -213,11 +220,13 @@ export class Redirector implements Outside, NativeRouter {
 
   watch(socket: Socket, address: Address): Error | undefined {
     if (isGlideSocket(address)) return void guardGlide(socket, this);
-    // HTTP/2 would hide the request.
+    // Such a host has nothing else, so not even a connection is opened.
     if (isRestHost(address.host)) return this.judge(address);
     // A mock server may stop listening as soon as it has accepted this socket.
     const since = addressGuard.closedListeners;
-    this.requests.watch(socket, (writer) => this.judge(address, writer, since));
+    this.requests.watch(socket, (writer, target) =>
+      target ? this.judge(target) : this.judge(address, writer, since),
+    );
     if (address.port !== DEFAULT_PORT) return void this.failures?.watch(socket, address);
     if (this.isAllowed(address)) return undefined;
     // Clients send nothing before they are connected, so a host name from a Compose file would fail without a hint.
@@ -230,11 +239,11 @@ export class Redirector implements Outside, NativeRouter {
 
   /** Workers share the servers of `exec`, which must tell their commands apart for a report. */
   private nameWorkerOf(socket: Socket): void {
-    const worker = this.routes?.reportsTests ? this.tests?.worker : undefined;
+    const worker = this.routes?.report ? this.tests?.worker : undefined;
     if (worker === undefined) return;
     socket.prependOnceListener('connect', () => {
       const address = `${socket.localAddress}:${socket.localPort}`;
-      appendEvent(this.routes?.run, { kind: 'worker-connected', address, worker });
+      appendEvent(this.routes?.run?.directory, { kind: 'worker-connected', address, worker });
     });
   }
 
@@ -243,9 +252,9 @@ export class Redirector implements Outside, NativeRouter {
     return Boolean(this.routes?.isolation && process.env.VITEST) && !this.startedUnderVitest;
   }
 
-  private rules(since?: number): Pick<Routes, 'allow' | 'own' | 'started'> {
+  private rules(since?: number): GuardRules {
     const { project, routes } = this;
-    const allow = [routes, project, addressGuard.activePreset?.file].flatMap(
+    const allow = [routes?.rules, project, addressGuard.activePreset?.file].flatMap(
       (one) => one?.allow ?? [],
     );
     // An entry may be the name of a variable.
@@ -261,8 +270,8 @@ export class Redirector implements Outside, NativeRouter {
           ...named.flatMap(({ address }) => (address ? addressKey(address) : [])),
         ]),
       ],
-      own: [...new Set([...(routes?.own ?? []), ...addressGuard.listeningKeys(since)])],
-      started: routes?.started ?? this.started,
+      own: [...new Set([...(routes?.rules.own ?? []), ...addressGuard.listeningKeys(since)])],
+      started: routes?.rules.started ?? this.started,
     };
   }
 
@@ -277,6 +286,18 @@ export class Redirector implements Outside, NativeRouter {
     return this.refusal(
       address,
       `refused a request to ${text}, which is not a test server. ${advice}`,
+    );
+  }
+
+  /** For an HTTP request. One to a served address can have missed its server only by way of a proxy. */
+  private judgeHttp(address: Address, socket: Socket, isRest: boolean): Error | undefined {
+    if (addressGuard.hasLinked(socket)) return undefined;
+    const { row } = addressGuard.find(address);
+    if (row === undefined || row.kind === 'listener')
+      return isRest || isRestHost(address.host) ? this.judge(address) : undefined;
+    return this.refusal(
+      address,
+      `refused a request to ${formatAddress(address)}, which would miss the test server. If it uses a proxy, add ${address.host} to NO_PROXY`,
     );
   }
 
@@ -300,36 +321,35 @@ export class Redirector implements Outside, NativeRouter {
     process.stderr.write(`valkey-ts: ${message}\n`);
   }
 
-  private routesForDescendant(isBlocking: boolean, entry: string): Routes {
+  private routesFor({ cwd, entry, isBlocking }: Descendant): Routes {
     this.isolate();
     const { routes } = this;
     const preset = addressGuard.activePreset;
-    this.started ??= routes?.started ?? newStartedDirectory();
-    this.fileVariables ??= routes?.variables ?? this.project?.variables(true);
-    preset?.update();
-    const ports = addressGuard.guardedAddresses().flatMap((address) => {
-      if (addressGuard.isListeningAt(address)) return [];
-      if (preset === null && !addressGuard.isClaimed(address)) {
-        const to = this.portAt(address);
-        return to === undefined ? [] : { ...address, to };
-      }
+    this.started ??= routes?.rules.started ?? newStartedDirectory();
+    const variables = routes?.variables ?? this.project?.variablesAt(cwd) ?? LOST_ROUTES.variables;
+    preset?.update(variables.values);
+    const ports = addressGuard.guardedAddresses().flatMap((address): PortRoute | [] => {
+      const rows = addressGuard.rowsAt(address);
+      const row = destinationOf(rows, SOCKET_ORDER);
+      if (rows.some(({ kind }) => kind === 'listener')) return [];
+      if (preset === null && row?.kind !== 'claim')
+        return row?.kind === 'route' ? (row.address as PortRoute) : [];
       return { ...address, to: isBlocking ? NO_SERVER_PORT : this.gateways.portFor(address) };
     });
     const ownWorker = preset?.isLauncher() ? undefined : workerId(process.env);
     const testWorker = preset === null ? routes?.testWorker : ownWorker;
-    const rules = this.rules();
     if (this.isVitestItself() && addressGuard.listeningKeys().length > 0)
-      appendEvent(routes?.run, { kind: 'vitest-listens' });
+      appendEvent(routes?.run?.directory, { kind: 'vitest-listens' });
     const isInherited = (route: PortRoute) => route.to === this.portAt(route);
     const replaced = ports.filter((route) => !isInherited(route)).map(addressKey);
     return {
       ...routes,
       ports,
-      ...rules,
-      variables: this.fileVariables ?? {},
+      rules: this.rules(),
+      variables,
       added: undefined,
       testWorker,
-      reportedWorker: routes?.reportsTests ? this.tests?.worker : undefined,
+      report: routes?.report && { worker: this.tests?.worker },
       ips: replaced.length === 0 ? routes?.ips : undefined,
       isolation: routes?.isolation && isolationOf(entry, process.env),
       listening: routes?.listening?.filter((key) => !replaced.includes(key)),
@@ -355,9 +375,12 @@ function aliasesOf(socket: Socket | undefined, { host, port }: Address): string[
 
 function adviceFor(address: Address): string {
   const text = JSON.stringify(formatAddress(address));
-  if (isRestHost(address.host))
-    return `Put its URL into a variable, or allow it with {"allow": [${text}]} in valkey-ts.config.json`;
-  if (addressGuard.preset === null && !addressGuard.outside?.routes?.ports.length)
-    return `Load valkey-ts/register, claim it with useServer({ addresses: ${text} }), or allow it with {"allow": [${text}]} in valkey-ts.config.json`;
-  return `In valkey-ts.config.json, serve it with {"servers": [{"addresses": [${text}]}]}, or allow it with {"allow": [${text}]}`;
+  const serve = `{"defaults": true, "servers": [{"addresses": [${text}]}]}`;
+  const hasServer = addressGuard.preset !== null || addressGuard.outside?.routes?.ports.length;
+  const remedy = isRestHost(address.host)
+    ? `Put its URL into UPSTASH_REDIS_REST_URL${hasServer ? '' : ' and load valkey-ts/register'}`
+    : hasServer
+      ? `Serve it with ${serve} in valkey-ts.config.json`
+      : `Claim it with useServer({ addresses: ${text} })`;
+  return `${remedy}. Or ${howToAllow(address)}`;
 }

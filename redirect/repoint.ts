@@ -1,5 +1,4 @@
 /** Changes the variables that name a server, so that they lead to a test server. */
-import { URL } from 'node:url';
 import {
   type Address,
   DEFAULT_PORT,
@@ -14,32 +13,37 @@ import {
   isUsualVariable,
   type NamedAddress,
   PREFIXES,
-  parseUrl,
   validAddress,
 } from './variables.js';
+
+/** The login, the path and the query. */
+const URL_PARTS = /^(?:[\w+-]+:\/\/)?([^/?]*@)?[^/?]*([^?]*)(?:\?(.*))?/s;
 
 export interface Targets {
   /** Where a variable is to lead; undefined to leave it as it is. */
   targetOf(named: NamedAddress): Address | undefined;
   /** See `addressesIn`. */
   isServer?(address: Address): boolean;
-  /** For URLs that have no login. */
+  /** For the usual variables, if their URL has no login. */
   readonly password?: string;
 }
 
 /** Each variable keeps its form, login and database, but not TLS. */
-export function repoint(env: Env, { isServer, password = '', targetOf }: Targets): void {
+export function repoint(env: Env, { isServer, password: given = '', targetOf }: Targets): void {
   // A change would move the later URLs of the same variable.
   for (const named of addressesIn(env, isServer).reverse()) {
     const { address, at = 0, name, portName, url = '' } = named;
     const to = targetOf(named);
     if (to === undefined) continue;
+    const password = isUsualVariable(name) ? given : '';
     if (portName !== undefined) {
       repointPair(env, named, portName, to, password);
       continue;
     }
     const value = String(env[name]);
-    const text = address ? inFormOf(url, to, password) : urlAt(to, '', password);
+    // A word alone, such as a placeholder, shows no form that a client could rely on.
+    const text =
+      address && /[:/]/.test(url) ? inFormOf(url, to, password) : urlAt(to, '', password);
     env[name] = (value.slice(0, at) + text + value.slice(at + url.length)).trim();
   }
 }
@@ -59,17 +63,23 @@ function repointPair(
     env[portName] = port?.includes('://') ? urlAt(to, port) : String(to.port);
 }
 
-/**
- * Adds the usual variables that are missing. They lead where the others do, or else to `first`.
- *
- * @param isReal - Whether a variable leads to a real server.
- */
+interface UsualRules {
+  /** Whether a variable leads to a real server. */
+  isReal(named: NamedAddress): boolean;
+  /** The names that are left to the program's own loader. */
+  readonly unset: readonly string[];
+  readonly password?: string;
+}
+
+/** Adds the usual variables that are missing. They lead where the others do, or else to `first`. */
 export function addUsualVariables(
   env: Env,
   first: Address,
-  isReal: (named: NamedAddress) => boolean,
-  password = '',
+  { isReal, password, unset }: UsualRules,
 ): void {
+  const add = (name: string, value: string): void => {
+    if (!unset.includes(name)) env[name] ||= value;
+  };
   const usual = addressesIn(env).filter(
     ({ name, url }) => isUsualVariable(name) && !isHttpUrl(url),
   );
@@ -79,10 +89,10 @@ export function addUsualVariables(
     const pair = usual.find(({ name }) => name === `${prefix}_HOST`);
     const isPairReal = pair !== undefined && isReal(pair);
     const to = (url ?? (isPairReal ? undefined : pair))?.address ?? first;
-    env[`${prefix}_URL`] ||= urlAt(to, url?.url ?? '', password);
+    add(`${prefix}_URL`, urlAt(to, url?.url ?? '', password));
     if (isPairReal) continue;
-    env[`${prefix}_HOST`] ||= (pair?.address ?? to).host;
-    env[`${prefix}_PORT`] ||= String((pair?.address ?? to).port);
+    add(`${prefix}_HOST`, (pair?.address ?? to).host);
+    add(`${prefix}_PORT`, String((pair?.address ?? to).port));
   }
 }
 
@@ -103,22 +113,18 @@ function inFormOf(earlier: string, address: Address, password: string): string {
   return urlAt(address, earlier).replace(/^\w+:\/\//, '');
 }
 
-/** The URL `earlier` at another address. */
+/** The URL `earlier` at another address, without TLS. The rest keeps its spelling. */
 export function urlAt(address: Address, earlier: string, password = ''): string {
   if (address.port === 0) return `unix://${address.host}`;
-  const before = parseUrl(earlier);
-  const url = new URL(`${plainScheme(earlier)}://${formatAddress(address)}`);
-  url.username = before?.username ?? '';
-  url.password = before?.password || (url.username ? '' : encodeURIComponent(password));
+  const [, given, path = '', query] = URL_PARTS.exec(earlier) ?? [];
   // Without a name, valkey-cli would log in as a user whose name is empty.
-  if (url.password && !before?.password) url.username = 'default';
-  const query = [...(before?.searchParams ?? [])].filter(([name]) => !/^(ssl|tls)/i.test(name));
-  for (const [name, value] of query) url.searchParams.append(name, value);
-  // The path is the database, or the name of a Sentinel's primary.
-  if (validAddress(earlier)?.port) url.pathname = before?.pathname ?? '';
-  const db = url.searchParams.get('db') ?? url.searchParams.get('virtual_host');
-  if (url.pathname.length <= 1 && db) url.pathname = `/${db}`;
-  return url.href;
+  const login = given ?? (password && `default:${encodeURIComponent(password)}@`);
+  const options = query?.split('&').filter((one) => !/^(ssl|tls)/i.test(one)) ?? [];
+  // A path is the database or the name of a Sentinel's primary, unless it is that of a socket.
+  const db = /(?:^|&)(?:db|virtual_host)=(\d+)/.exec(query ?? '')?.[1];
+  const place = validAddress(earlier)?.port ? path : db ? `/${db}` : '';
+  const end = options.length > 0 ? `?${options.join('&')}` : '';
+  return `${plainScheme(earlier)}://${login}${formatAddress(address)}${place}${end}`;
 }
 
 /** The scheme of a URL, without what stands for TLS or a Unix socket. */

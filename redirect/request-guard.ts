@@ -1,6 +1,9 @@
 /** Recognizes the clients of Valkey by the first bytes that they write, whatever address they connect to. */
+import { subscribe } from 'node:diagnostics_channel';
 import { Socket } from 'node:net';
+import type { Address } from './address.js';
 import { ReplacedMethod } from './replaced-method.js';
+import { validAddress } from './variables.js';
 
 /** An array of bulk strings, as client libraries send, or the start of one. */
 const RESP = /^\*(\d+(\r(\n(\$|$)|$)|$)|$)/;
@@ -18,8 +21,14 @@ const INLINE_WRITE = new RegExp(
 /** The lines of HTTP and of memcached that begin with the same words. */
 const OTHER_LINE = /^(\S+ \S+ HTTP\/|(set|add|append) \S+ \d+ \d+ \d+|(incr|decr) \S+ \d+)/i;
 /** Upstash's clients name themselves, or ask for what only its Redis has. */
-const REST =
-  /^[A-Z]+ \S+ HTTP\/1.*\r\n(.+\r\n)*?upstash-(encoding:|sync-token:|telemetry-sdk:.*@(upstash\/redis|vercel\/kv))/i;
+const REST_HEADER =
+  /^upstash-(encoding:|sync-token:|telemetry-sdk:.*@(upstash\/redis|vercel\/kv))/im;
+const REST = new RegExp(
+  String.raw`^[A-Z]+ \S+ HTTP\/1.*\r\n(.+\r\n)*?${REST_HEADER.source.slice(1)}`,
+  'i',
+);
+/** A request to a proxy names the host that it is for. */
+const PROXIED = /^(?:CONNECT (\S+)|[A-Z]+ (https?:\/\/\S+)) HTTP\//;
 /** The start of an inline command that changes nothing. */
 const INLINE_READ = [
   'ping|auth|hello|select|info|client|echo|time|role|command|watch|keys|randomkey|exists|type|p?ttl|dump|touch|object|memory',
@@ -39,8 +48,16 @@ const INSPECTED_CHUNKS = 16;
 
 type Chunk = string | Uint8Array;
 type Done = (error: Error) => void;
-/** Returns the error with which to refuse a request; undefined to let it pass. */
-type Judge = (socket: Socket) => Error | undefined;
+/** Returns the error with which to refuse a request; undefined to let it pass. `target` is the host behind a proxy. */
+type Judge = (socket: Socket, target: Address | undefined) => Error | undefined;
+/** The same for an HTTP request to this address. `isRest`: it comes from a client of the REST API. */
+type HttpJudge = (address: Address, socket: Socket, isRest: boolean) => Error | undefined;
+
+/** What `fetch`, and any other copy of undici, publishes before it writes a request. */
+interface HttpRequest {
+  readonly request: { readonly origin: unknown; readonly path: string; readonly headers: unknown };
+  readonly socket: Socket;
+}
 
 /** What the start of a write says about its socket. */
 export function verdictOn(written: string): 'request' | 'other' | 'undecided' {
@@ -53,8 +70,22 @@ export function verdictOn(written: string): 'request' | 'other' | 'undecided' {
 export class RequestGuard {
   /** The client sockets whose protocol is not known yet. */
   private readonly unchecked = new WeakMap<Socket, Judge>();
+  /** The hosts to which sockets have asked a proxy for a tunnel. */
+  private readonly targets = new WeakMap<Socket, Address>();
+  private readonly judgeHttp: HttpJudge;
 
-  constructor() {
+  constructor(judgeHttp: HttpJudge) {
+    this.judgeHttp = judgeHttp;
+    // The bytes of HTTP/2 neither pass `_write` nor show the headers.
+    subscribe('undici:client:sendHeaders', (message) => {
+      const { request, socket } = message as HttpRequest;
+      const address = validAddress(
+        request.path.startsWith('/') ? String(request.origin) : request.path,
+      );
+      const headers = [request.headers].flat(2).map((part, i) => `${part}${i % 2 ? '\n' : ':'}`);
+      const error = address && judgeHttp(address, socket, REST_HEADER.test(headers.join('')));
+      if (error) socket.destroy(error);
+    });
     new ReplacedMethod(Socket.prototype, '_write', (socket, [chunk, , done]) =>
       this.refuse(socket as Socket, [{ chunk: chunk as Chunk }], done as Done),
     ).install();
@@ -77,11 +108,14 @@ export class RequestGuard {
     const connected = (socket as { _parent?: Socket | null })._parent ?? socket;
     const judge = this.unchecked.get(socket) ?? this.unchecked.get(connected);
     if (judge === undefined) return undefined;
-    const verdict = verdictOn(chunks.slice(0, INSPECTED_CHUNKS).map(startOf).join(''));
-    if (verdict === 'undecided') return undefined;
-    this.unchecked.delete(socket);
-    this.unchecked.delete(connected);
-    const error = verdict === 'request' ? judge(socket) : undefined;
+    const text = chunks.slice(0, INSPECTED_CHUNKS).map(startOf).join('');
+    const verdict = verdictOn(text);
+    const proxied = validAddress(PROXIED.exec(text)?.slice(1).join('') ?? '');
+    if (proxied) this.targets.set(connected, proxied);
+    if (verdict !== 'undecided') for (const one of [socket, connected]) this.unchecked.delete(one);
+    const error =
+      (proxied && this.judgeHttp(proxied, socket, false)) ??
+      (verdict === 'request' ? judge(socket, this.targets.get(connected)) : undefined);
     if (error === undefined) return undefined;
     done(error);
     return true;

@@ -6,43 +6,75 @@ export const ROUTES_VARIABLE = 'VALKEY_TS_ROUTES';
 /** The port of routes that are refused. Nothing listens there, and some clients would replace 0 with their default. */
 export const NO_SERVER_PORT = 1;
 
-/** Connections to the address go to the port `to` on 127.0.0.1. */
-export interface PortRoute extends Address {
+/** The position of a server in the project file; or, for one that only variables name, the `addressKey` of its address. */
+export type ServerId = number | string;
+
+/** An address that a run serves. */
+export interface ServedAddress extends Address {
+  readonly server: ServerId;
+  /** What names it: the project file, a variable, a value that another overrides, or nothing. */
+  readonly source: 'file' | 'variable' | 'overridden' | 'default';
+  /** Whether it stands for the server's REST API. */
+  readonly isRest?: boolean;
+}
+
+/** Connections to the address go to the port `to` on 127.0.0.1. Only `exec` names the server. */
+export interface PortRoute extends Address, Partial<Omit<ServedAddress, keyof Address>> {
   readonly to: number;
 }
 
-export interface Routes {
-  readonly ports: readonly PortRoute[];
-  /** The real servers that may get requests, as in `ProjectFile`. */
+/** The addresses without a route that may get requests. */
+export interface GuardRules {
+  /** The real servers, as in `ProjectFile`. */
   readonly allow: readonly string[];
-  /** The other addresses at which the run itself listens, by `addressKey`. */
+  /** Those at which the run itself listens, by `addressKey`. */
   readonly own: readonly string[];
   /** The directory of started-servers.ts. */
   readonly started?: string | undefined;
-  /** The variables that a program outside Node gets if they are missing, because it could load them from a `.env` file. */
-  readonly variables: NodeJS.ProcessEnv;
-  /** Those that the parent has added. A Node process does not need them, and removes them. */
-  readonly added?: NodeJS.ProcessEnv | undefined;
-  /** If the ports lead to the server of a test: the `workerId` of its process. */
-  readonly testWorker?: string | undefined;
-  /** Under `valkey-ts exec`: its run directory. */
-  readonly run?: string | undefined;
-  /** With `VALKEY_TS_REPORT`: `exec` wants to hear of failed tests. */
-  readonly reportsTests?: boolean | undefined;
-  /** Then: the ancestor that runs tests, whose reports get the commands of this process. */
-  readonly reportedWorker?: string | undefined;
-  /** Whether they lead to the development servers of `valkey-ts up`, which a test run must not take for its own. */
-  readonly isOfUp?: boolean | undefined;
+}
+
+/** A run of `valkey-ts exec` or `up`. */
+interface ExecRun {
+  /** See run-directory.ts. */
+  readonly directory: string;
+  /** Whether its servers are those for development, which a test run must not take for its own. */
+  readonly isUp?: boolean | undefined;
   /** With `--programs`: a server that the command starts at a routed address takes that address over. */
   readonly hasPrograms?: boolean | undefined;
+  /** The version and rules on its command line, as parameters. */
+  readonly restrictions: Readonly<Record<string, string>>;
+}
+
+/** A descendant inherits `run` and `variables` unchanged. Its parent decides on the other fields. */
+export interface Routes {
+  readonly ports: readonly PortRoute[];
   /** With `--listen`: the addresses that reach the server without redirection, by `addressKey`. */
   readonly listening?: readonly string[] | undefined;
   /** The IP addresses that the names of a cluster's nodes resolve to, by `hostKey`: see cluster-names.ts. */
   readonly ips?: Readonly<Record<string, string>> | undefined;
+  readonly rules: GuardRules;
+  readonly run?: ExecRun | undefined;
   /** With `--isolate`, until a worker has its servers: `worker` if the parent knows that this is one. */
   readonly isolation?: 'possible' | 'worker' | undefined;
-  /** The version and rules on the command line of `exec`, as parameters. */
-  readonly restrictions?: Readonly<Record<string, string>> | undefined;
+  /** If the ports lead to the server of a test: the `workerId` of its process. */
+  readonly testWorker?: string | undefined;
+  /** Set if `exec` wants to hear of failed tests. `worker` is the ancestor whose reports get the commands of this process. */
+  readonly report?: { readonly worker?: string | undefined } | undefined;
+  readonly variables: FileVariables;
+  /** The variables that the parent has added. A Node process does not need them, and removes them. */
+  readonly added?: NodeJS.ProcessEnv | undefined;
+}
+
+/** The variables of `.env` files that name a server. A program outside Node gets them, because it could load them itself. */
+export interface FileVariables {
+  readonly values: NodeJS.ProcessEnv;
+  /** The names that must stay unset, so that each package loads its own value. */
+  readonly disputed: readonly string[];
+}
+
+/** For a program that may not have loaded the preload. */
+export function inheritedRoutes(): Partial<Routes> {
+  return JSON.parse(process.env[ROUTES_VARIABLE] || '{}');
 }
 
 /** The loopback port to which the routes lead an address. */

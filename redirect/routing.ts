@@ -1,30 +1,10 @@
-/** Decides where a connection goes, and whether a request may leave. These functions change nothing. */
-import { type Address, addressKey, hostKey } from './address.js';
-import { type PortRoute, type Routes, routedPort } from './routes.js';
+/** Decides whether a request may leave, and what to advise if not. These functions change nothing. */
+import { type Address, addressKey, formatAddress, hostKey, isLocalhost } from './address.js';
+import type { GuardRules, Routes } from './routes.js';
 import { startedAddresses } from './started-servers.js';
 
-/** What a thread knows about an address when a socket connects to it. */
-export interface AddressFacts {
-  /** Whether an in-process server has claimed it. */
-  readonly isClaimed: boolean;
-  /** Whether it must not reach the network. */
-  readonly isGuarded: boolean;
-  /** Whether this thread listens there. */
-  readonly hasListener: boolean;
-  readonly isServedByPreset: boolean;
-  /** Whether an ancestor, such as `valkey-ts exec`, has a route for it. */
-  readonly isRouted: boolean;
-}
-
-export type SocketPath = 'claim' | 'listener' | 'preset' | 'ancestor' | 'nowhere' | 'network';
-
-export function destinationOf(facts: AddressFacts): SocketPath {
-  if (facts.isClaimed) return 'claim';
-  if (!facts.isGuarded) return 'network';
-  if (facts.hasListener) return 'listener';
-  if (facts.isServedByPreset) return 'preset';
-  return facts.isRouted ? 'ancestor' : 'nowhere';
-}
+/** Systems choose free ports from here on. */
+const FIRST_FREE_PORT = 32_768;
 
 /**
  * Whether a request may use the network.
@@ -34,7 +14,7 @@ export function destinationOf(facts: AddressFacts): SocketPath {
 export function isAllowed(
   address: Address,
   aliases: readonly string[],
-  { allow, own, started }: Pick<Routes, 'allow' | 'own' | 'started'>,
+  { allow, own, started }: GuardRules,
 ): boolean {
   const keys = [address.host, ...aliases].flatMap((host) => [
     addressKey({ ...address, host }),
@@ -44,10 +24,13 @@ export function isAllowed(
   return allow.some(isIt) || own.some(isIt) || startedAddresses(started).map(addressKey).some(isIt);
 }
 
-/** The addresses that the routes lead to the same server as this one, by `addressKey`. */
-export function keysOfSameServer(ports: readonly PortRoute[], address: Address): string[] {
-  const port = routedPort(ports, address);
-  return ports.filter(({ to }) => to === port).map(addressKey);
+/** How to allow an address. A free port is another one in the next run. */
+export function howToAllow(address: Address): string {
+  const allow = (text: string): string => `{"allow": [${JSON.stringify(text)}]}`;
+  const itself = `let tests change its data with ${allow(formatAddress(address))} in valkey-ts.config.json`;
+  return isLocalhost(address) && address.port >= FIRST_FREE_PORT
+    ? `${itself}. If they start that server at a free port, use ${allow('localhost:*')}`
+    : itself;
 }
 
 /**

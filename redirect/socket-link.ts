@@ -50,6 +50,8 @@ class SocketLink {
   /** The connection to the server; null until the socket is connected. */
   private stream: Stream | null = null;
   private hasEnded = false;
+  /** From then on, the socket may have another connection, which this link must leave alone. */
+  private isUnlinked = false;
   private keepsAlive: boolean;
   /** Names of the properties that this link has set on the socket. */
   private readonly overridden = new Set<string>();
@@ -66,7 +68,7 @@ class SocketLink {
 
   connect({ address, open }: LinkOptions): void {
     const { socket } = this;
-    if (socket.destroyed) return;
+    if (socket.destroyed || this.isUnlinked) return;
     let stream: Stream | null;
     try {
       stream = open(this.isSecure);
@@ -81,8 +83,9 @@ class SocketLink {
     const { socket } = this;
     this.stream = stream;
     this.keepAlive(this.keepsAlive);
-    stream.on('error', (error) => socket.destroy(error));
+    stream.on('error', (error) => this.isUnlinked || socket.destroy(error));
     stream.on('data', (bytes) => {
+      if (this.isUnlinked) return;
       this.touch();
       if (!socket.destroyed && !socket.push(bytes)) stream.pause();
     });
@@ -115,7 +118,7 @@ class SocketLink {
 
   /** Ends the socket after the server has closed the connection. */
   private finish(): void {
-    if (this.hasEnded || this.socket.destroyed) return;
+    if (this.hasEnded || this.isUnlinked || this.socket.destroyed) return;
     this.hasEnded = true;
     // A TLS socket that ends without a handshake emits an error.
     if (this.isSecure) this.socket.destroySoon();
@@ -143,8 +146,7 @@ class SocketLink {
       resetAndDestroy: () => socket.destroy(),
       ...(this.isSecure ? {} : this.closingMethods()),
     });
-    // The owner's own listener may connect the socket again, so the link must be removed before that.
-    socket.prependOnceListener('close', () => this.unlink());
+    if (this.isSecure) socket.prependOnceListener('close', () => this.unlink());
   }
 
   private keepAlive(isOn: boolean): Socket {
@@ -165,6 +167,8 @@ class SocketLink {
       },
       _destroy: (error: Error | null, done: Done) => {
         socket.connecting = false;
+        // The owner may connect the socket again immediately.
+        this.unlink();
         done(error);
         nextIteration(() => socket.emit('close', error !== null));
       },
@@ -212,6 +216,7 @@ class SocketLink {
    * before still reach the server, as on the network.
    */
   private unlink(): void {
+    this.isUnlinked = true;
     this.keepAlive(false);
     this.stream?.end();
     this.stream?.resume();

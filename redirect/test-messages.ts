@@ -59,7 +59,7 @@ export class ExecReporter implements TestReporter {
   }
 
   private send(message: TestMessage): string {
-    const run = this.routes()?.run as string;
+    const run = this.routes()?.run?.directory as string;
     const name = `${this.worker}-${`${this.sent++}`.padStart(9, '0')}`;
     writeFileSync(join(run, name), JSON.stringify(message));
     renameSync(join(run, name), join(directoryIn(run), name));

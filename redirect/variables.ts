@@ -23,9 +23,6 @@ export const DEFAULT_ADDRESS: Address = { host: 'localhost', port: DEFAULT_PORT 
 export const VARIABLE_NAME = /^[A-Z][A-Z\d]*_[A-Z\d_]*$/;
 
 const NAMES_REDIS = /(^|[^a-z])(redis|valkey)(cloud|togo|host|port|url|[^a-z]|$)/i;
-/** Programs that run beside a server, and have addresses of their own. */
-const NAMES_TOOL =
-  /^VALKEY_TS_|(redis|valkey)[^a-z]*(commander|insight|exporter|g?ui|admin|http|rest|metrics)(_|$)/i;
 const HOST_NAME = /^(|.*(?:_|redis|valkey))(host|hostname|addr|address|endpoint|ip|server)$/i;
 const PORT_NAME = /^(.*(?:_|redis|valkey))port$/i;
 const ADDRESS_NAME =
@@ -52,6 +49,8 @@ export interface NamedAddress {
   readonly name: string;
   /** Set for a pair, of which one variable may be missing. */
   readonly portName?: string;
+  /** Set for a usual variable for a port, without one for its host. */
+  readonly hasNoHost?: true;
   /** The URL, `host:port` or path, and where it begins in the value. It may contain a password. */
   readonly url?: string;
   readonly at?: number;
@@ -75,7 +74,7 @@ export function addressesIn(given: Env, isServer = (_: Address): boolean => fals
   const env = textsOf(given);
   const found = new Map<string, NamedAddress[]>();
   for (const [name, value = ''] of Object.entries(env)) {
-    if (value.trim() === '' || NAMES_TOOL.test(name.replace(REST_NAME, ''))) continue;
+    if (value.trim() === '' || name.startsWith('VALKEY_TS_')) continue;
     const isRedis = (address?: Address): boolean =>
       address !== undefined && (address.port === DEFAULT_PORT || isServer(address));
     const pair = pairAt(env, name, isRedis);
@@ -106,11 +105,13 @@ function pairAt(env: Env, given: string, isRedis: IsRedis): NamedAddress | undef
   const address = joinedAddress(host || 'localhost', port);
   const logins = [...loginsIn(host), ...separateLogins(env, stem)];
   const pair = { name, portName, address, logins };
-  if (isUsualVariable(name)) return pair;
+  if (isUsualVariable(name)) return host ? pair : { ...pair, hasNoHost: true };
+  // A port alone may be that of any program that works with Redis.
+  if (!host) return isRedis(address) && port ? pair : undefined;
   // `REDIS_SERVER` may be a program, and `REDIS_ADDR` a list.
   const isHost =
     /host(name)?$/i.test(name) || (/^[\w.-]+$/.test(host) && (port || host.includes('.')));
-  const isNamed = NAMES_REDIS.test(name) || (host && port && isRedis(address));
+  const isNamed = NAMES_REDIS.test(name) || (port && isRedis(address));
   return address && isHost && isNamed && !/,|:\/\//.test(host) ? pair : undefined;
 }
 
@@ -139,14 +140,8 @@ function urlsIn(env: Env, name: string, value: string, isRedis: IsRedis): NamedA
 }
 
 /** The variables that a client reads together with this one. */
-export function namesOf({ name, portName, url }: NamedAddress): string[] {
-  return [name, ...(portName ? [portName] : []), ...(isHttpUrl(url) ? tokenNamesOf(name) : [])];
-}
-
-/** The variables with the tokens for a REST URL. */
-export function tokenNamesOf(name: string): [string, string] {
-  const stem = name.replace(/_?URL$/i, '');
-  return [`${stem}_TOKEN`, `${stem}_READ_ONLY_TOKEN`];
+export function namesOf({ name, portName }: NamedAddress): string[] {
+  return portName ? [name, portName] : [name];
 }
 
 /**
@@ -168,18 +163,6 @@ export function isAllowedVariable(
     allow.includes(addressKey(address)) ||
     (mayMatchHost && allow.includes(`${hostKey(address.host)}:*`))
   );
-}
-
-/** The addresses that are served by default: `localhost:6379`, and those in the usual variables except for REST URLs. */
-export function usualAddresses(env: Env, allow: readonly string[] = []): Address[] {
-  const all = addressesIn(env).filter(({ url }) => !isHttpUrl(url));
-  const real = all.filter((one) => isAllowedVariable(one, allow));
-  const isReal = (address: Address): boolean =>
-    real.some((one) => one.address && addressKey(one.address) === addressKey(address));
-  const usual = all.flatMap(({ address, name }) =>
-    address && isUsualVariable(name) ? address : [],
-  );
-  return [DEFAULT_ADDRESS, ...usual].filter((one) => !isReal(one));
 }
 
 /** All credentials in the environment, for a server that does not require them. */
@@ -231,7 +214,7 @@ function joinedAddress(host: string, port: string | undefined): Address | undefi
     : undefined;
 }
 
-export function parseUrl(text: string): URL | undefined {
+function parseUrl(text: string): URL | undefined {
   // The URL of a Unix socket has no host, which the parser requires after credentials.
   const url = (text.includes('://') ? withOneHost(text) : `redis://${text}`).replace(
     '@/',

@@ -3,7 +3,6 @@
 import { runInThisContext } from 'node:vm';
 import type { ClusterOptions, ServerOptions } from '../api/index.js';
 import { startNodes } from '../in-process/cluster/start.js';
-import { Loopback } from '../in-process/connection/loopback.js';
 import { A_CLOCK_NAME } from '../in-process/data-options.js';
 import type { StartedCluster, StartedServer, ValkeyServer } from '../in-process/index.js';
 import { CLUSTER_OPTIONS, SERVER_OPTIONS } from '../in-process/options.js';
@@ -12,7 +11,6 @@ import { planOf } from '../in-process/plan.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import { SystemDisk } from '../persistence/system-disk.js';
-import type { Address } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
@@ -20,6 +18,7 @@ import { check, checkOptions } from '../runtime/checks.js';
 import { nextIteration } from '../runtime/event-loop.js';
 import { settingsFor } from '../server/config/given-settings.js';
 import { unref } from './linger.js';
+import { optionsOfOther } from './project/address-plan.js';
 import { Deployment } from './project/deployment.js';
 import { type DescribedServer, invalidServer, type ProjectFile } from './project/project-file.js';
 import { resolveOptions, restrictionsOf } from './project/resolve-options.js';
@@ -40,6 +39,17 @@ function describedAt(index: number): DescribedServer | undefined {
 export function defaultDescription(): DescribedServer | undefined {
   const first = describedAt(0);
   return first && isSingle(first) ? first : undefined;
+}
+
+/** The description of a server that only variables name. */
+export function otherDescription(): DescribedServer | undefined {
+  const first = describedAt(0);
+  if (first === undefined) return undefined;
+  const options = optionsOfOther(
+    first.options,
+    first === defaultDescription() && Boolean(first.hasUsualAddresses),
+  );
+  return { origin: first.origin, addresses: [], options, isCluster: false };
 }
 
 /**
@@ -67,7 +77,7 @@ function planFor<T extends ServerOptions | ClusterOptions>(
   const settings = Object.entries(config).filter(([name]) => !(isMissing && name === key));
   const ofFile = { ...others, config: Object.fromEntries(settings) };
   const ofProject = resolveOptions(ofFile, {
-    config: addressGuard.outside?.routes?.restrictions ?? {},
+    config: addressGuard.outside?.routes?.run?.restrictions ?? {},
   });
   const options = resolveOptions(ofProject, given);
   const plan = planOf(options);
@@ -88,7 +98,7 @@ export function startClusterForTests(given: ClusterOptions): StartedCluster {
   return startNodes(plan, options, clockOf(options.clock));
 }
 
-/** What a server needs to stand in for the preset's first one. */
+/** What a server needs to stand in for one of the preset's. */
 export function presetOptions(): ServerOptions {
   return addressGuard.activePreset?.servesRest() ? { rest: true } : {};
 }
@@ -126,8 +136,14 @@ export function startImplicit(described?: DescribedServer, usual: ServerOptions 
 
 function alone(options: ServerOptions, described?: DescribedServer): Started {
   const { server, ready } = startForTests({ ...options, listen: false }, described);
-  server.web.unref();
-  if (addressGuard.preset?.haveTestsEnded) Loopback.of(server.engine).release();
+  unref([server]);
+  if (server.engine.context.dataset.isLoading) {
+    // Whoever has the server from `getServer` cannot await its startup.
+    const call = server.call.bind(server);
+    const restore = (): boolean => Reflect.deleteProperty(server, 'call');
+    server.call = (...args) => ready.then(() => call(...args));
+    ready.then(restore, restore);
+  }
   const reported = (): Reported[] => [server.reported('')];
   return recorded({ nodes: [server], servers: [server], serverAt: () => server, ready, reported });
 }
@@ -167,22 +183,13 @@ class DescribedServers {
     return [...this.started.values()].map((one) => one.reported());
   }
 
-  /** As `at`, for an address that the preset serves. */
-  serving(address: Address): Started | undefined {
-    const index = addressGuard.presetServiceAt(address)?.index;
-    return index === undefined ? undefined : this.at(index);
-  }
-
-  hasSentinelAt(address: Address): boolean {
-    const started = this.serving(address);
-    return started instanceof Deployment && started.hasSentinelAt(address);
-  }
-
   /** Starts the server at this position in the file, unless it has been started. Undefined for the default server. */
   at(index: number): Started | undefined {
     const described = describedAt(index);
     if (described === undefined || described === defaultDescription()) return undefined;
-    const started = this.started.get(described) ?? startImplicit(described);
+    const started =
+      this.started.get(described) ??
+      startImplicit(described, isSingle(described) ? presetOptions() : {});
     this.started.set(described, started);
     return started;
   }

@@ -11,13 +11,15 @@
 import { Loopback } from '../in-process/connection/loopback.js';
 import { testFile } from '../in-process/connection/test-file.js';
 import type { ValkeyServer } from '../in-process/index.js';
+import { addressGuard } from '../redirect/address-guard.js';
 import { SystemClock } from '../runtime/clock.js';
 
 const UNUSED_MS = 250;
 
-/** Keeps the ports of the servers from keeping the process alive, also after a restart. */
+/** Keeps the ports of the servers from keeping the process alive, also after a restart. Once the tests have ended, their clients too. */
 export function unref(servers: readonly ValkeyServer[]): void {
-  for (const { ports, web } of servers) {
+  for (const { engine, ports, web } of servers) {
+    if (addressGuard.haveTestsEnded) Loopback.of(engine).release();
     web.unref();
     ports.unref();
   }

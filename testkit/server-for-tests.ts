@@ -6,8 +6,16 @@ import type { UseServerOptions } from '../api/testkit.js';
 import { Checkpoint } from '../in-process/checkpoint.js';
 import type { Clock, StartedServer, ValkeyServer } from '../in-process/index.js';
 import type { Reported } from '../in-process/report/recording.js';
-import { defaultDescription, presetOptions, startForTests } from './described-servers.js';
+import { addressGuard } from '../redirect/address-guard.js';
+import {
+  defaultDescription,
+  otherDescription,
+  presetOptions,
+  startForTests,
+  warnOnce,
+} from './described-servers.js';
 import { unref } from './linger.js';
+import { optionsOfOther } from './project/address-plan.js';
 import { serversInUse, setServer, unsetServer } from './server-in-use.js';
 import { Suite } from './suite.js';
 
@@ -17,6 +25,8 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
   isStopped = false;
   private options: ServerOptions;
   private started: StartedServer | null = null;
+  /** Those that stand for further servers of the preset. They share the clock and the resets of the first. */
+  private readonly others = new Map<string, ValkeyServer>();
 
   constructor(options: UseServerOptions) {
     this.options = this.suite.configure(options);
@@ -63,11 +73,30 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
     if (this.started === null) return;
     const { server } = this.started;
     unsetServer(server);
-    await server.close();
+    await Promise.all(this.servers.map((one) => one.close()));
   }
 
   get servers(): readonly ValkeyServer[] {
-    return this.started === null ? [] : [this.started.server];
+    return this.started === null ? [] : [this.started.server, ...this.others.values()];
+  }
+
+  serverFor(id: string): ValkeyServer | undefined {
+    if (this.isStopped) return undefined;
+    return this.others.getOrInsertComputed(id, () => {
+      if (addressGuard.preset?.isUndecided)
+        warnOnce(
+          `${id} has a server of its own, and tests.server is the one that was used first. To choose, pass its address to useServer({ addresses })`,
+        );
+      const own = {
+        ...presetOptions(),
+        ...optionsOfOther(this.options, true),
+        clock: this.server.clock,
+        listen: false,
+      };
+      const { server } = startForTests(own, otherDescription());
+      unref([server]);
+      return server;
+    });
   }
 
   reported(): Reported[] {
@@ -87,23 +116,26 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
   }
 
   async reopen(keepData = true): Promise<void> {
-    if (!this.server.isClosed) return;
-    await this.server.restart({ keepData });
-    serversInUse.arrange();
+    const closed = [this.server, ...this.others.values()].filter(({ isClosed }) => isClosed);
+    for (const server of closed) await server.restart({ keepData });
+    if (closed.length > 0) serversInUse.arrange();
   }
 
   checkpoints(): Checkpoint[] {
-    return [new Checkpoint(this.server.engine)];
+    return [this.server, ...this.others.values()].map(({ engine }) => new Checkpoint(engine));
   }
 
   async resetTo(checkpoints: readonly Checkpoint[] | null): Promise<void> {
     await this.reopen(false);
-    this.server.resetTo(checkpoints?.[0]);
+    // The first one sets the clock.
+    for (const [i, server] of [...this.servers.entries()].reverse())
+      server.resetTo(checkpoints?.[i]);
   }
 
   async discard(): Promise<void> {
     const closed = this.close();
     this.started = null;
+    this.others.clear();
     await closed;
   }
 }

@@ -7,20 +7,25 @@
  */
 
 import type * as Api from '../api/index.js';
-import { claims } from '../in-process/connection/claimed-addresses.js';
+import { deleteRows, rowAt, type ServerRow } from '../in-process/connection/claimed-addresses.js';
 import type { ClientRoute, LocalServer, RouteTarget } from '../in-process/connection/route.js';
 import type { ValkeyServer } from '../in-process/index.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { type Address, addressKey } from '../redirect/address.js';
-import { addressGuard } from '../redirect/address-guard.js';
+import { addressGuard, type PresetService } from '../redirect/address-guard.js';
+import { MEMORY_ORDER } from '../redirect/address-table.js';
 import { SystemClock } from '../runtime/clock.js';
 import { BUILT_IN_MODULES } from '../server/config/module-names.js';
 import {
   defaultDescription,
   describedServers,
+  otherDescription,
   presetOptions,
+  type Started,
   startImplicit,
 } from './described-servers.js';
+import { unref } from './linger.js';
+import { Deployment } from './project/deployment.js';
 
 /** `ending`: its tests are over, and its own hooks may still run. */
 export type Stage = 'declared' | 'running' | 'ending' | 'ended';
@@ -36,6 +41,10 @@ export interface SuiteInUse {
   reported(): readonly Reported[];
   /** Creates the servers, unless they exist or were stopped. Resolves when they are ready. */
   wake(): Promise<void> | null;
+  /** The one that stands for another server of the preset; undefined while they are stopped. */
+  serverFor(id: string): ValkeyServer | undefined;
+  /** @throws {Error} If the suite of another file is running too, because the runner has merged their top levels. */
+  rejectOtherFiles(): void;
 }
 
 /** A route, and a promise that resolves when it can be asked. */
@@ -58,6 +67,8 @@ const MAX_CLUSTER_WAIT_MS = 300;
 /** The keys of the implicit servers that stand for several addresses. */
 const PRESET = 'preset';
 const PROVISIONAL = 'provisional';
+/** Begins the key of each further server of the preset. */
+const OTHER = 'preset ';
 
 class ServersInUse {
   /** The server of `setServer`. */
@@ -68,6 +79,7 @@ class ServersInUse {
   suites: SuiteInUse[] = [];
   /** Servers that were created because no other was there, by `addressKey`. */
   private readonly implicit = new Map<string, ValkeyServer>();
+  private readonly startups = new WeakMap<ValkeyServer, Promise<void>>();
   /** Whether a `Cluster` of the drop-in has waited for `useCluster` in vain. */
   hasWaitedForCluster = false;
   private waiting: { readonly ended: Promise<void>; end(): void } | null = null;
@@ -76,7 +88,7 @@ class ServersInUse {
   async choose(server: ValkeyServer): Promise<void> {
     wakePreset();
     this.chosen = server;
-    claims.vacated.clear();
+    deleteRows('vacated');
     this.waiting?.end();
     await this.closeImplicit();
   }
@@ -103,8 +115,8 @@ class ServersInUse {
   /** Puts the claims of the suites in the order of the suites. */
   arrange(): void {
     for (const suite of this.suites) {
-      claims.raise([suite]);
-      claims.raise(suite.servers);
+      addressGuard.table.raise([suite]);
+      addressGuard.table.raise(suite.servers);
     }
     this.waiting?.end();
   }
@@ -117,7 +129,9 @@ class ServersInUse {
       all().find((one) => one === target && isOpen(one))?.run.survivors;
     for (const server of all().filter(isOpen)) {
       server.run.survivors.handOver(survivorsOf);
-      server.web.restAddresses.dropIfDisplaced(server === this.ownerOf(PRESET)?.servers[0]);
+      server.web.restAddresses.dropIfDisplaced(
+        Boolean(this.ownerOf(PRESET)?.servers.includes(server)),
+      );
     }
   }
 
@@ -125,8 +139,8 @@ class ServersInUse {
   async adoptImplicit(suite: SuiteInUse): Promise<void> {
     if (this.implicit.size === 0 || this.ownerOf(PRESET) !== suite) return;
     await suite.wake();
-    const [heir] = suite.isCluster ? [] : suite.servers;
-    for (const server of this.implicit.values()) if (!server.isClosed) heir?.run.absorb(server.run);
+    for (const [key, server] of suite.isCluster ? [] : this.implicit)
+      if (!server.isClosed) serverOf(suite, key)?.run.absorb(server.run);
     this.handOver();
     await this.closeImplicit();
   }
@@ -143,32 +157,33 @@ class ServersInUse {
     const isRunning = ({ stage }: SuiteInUse) => stage === 'running' || stage === 'ending';
     const idle = this.suites.some(isRunning) ? this.suites.filter((one) => !isRunning(one)) : [];
     const ignored = idle.flatMap((suite) => [suite, ...suite.servers]);
-    const claim = claims.find(address, ignored);
-    if (claim !== undefined) return claim.destination;
-    const key = addressKey(address);
-    const server = claims.listening.get(key);
-    if (server !== undefined) return () => ({ server });
-    const isDown = claims.vacated.has(key) && !addressGuard.presetServiceAt(address);
-    return isDown ? () => undefined : undefined;
+    return (rowAt(address, MEMORY_ORDER, ignored) as Partial<ServerRow> | undefined)?.target;
+  }
+
+  /** Starts the server of the project file that has an address. Undefined if a suite could replace that server. */
+  describedAt(address: Address): Started | undefined {
+    const server = serviceAt(address)?.server;
+    return typeof server === 'number' ? describedServers.at(server) : undefined;
+  }
+
+  /** The startup of the server that no test has asked for, if that has the address. It may have data to load. */
+  startupAt(address: Address): Promise<void> | undefined {
+    const server = this.implicit.get(keyOf(address));
+    return this.describedAt(address)?.ready ?? (server && this.startups.get(server));
   }
 
   /** Where clients go whose address no server has. */
   defaultAt(address: Address): RouteTarget | undefined {
-    const {
-      address: served = address,
-      isRest,
-      logins,
-    } = addressGuard.presetServiceAt(address) ?? {};
-    const other = describedServers.serving(address);
+    const { address: served = address, isRest, logins } = serviceAt(address) ?? {};
+    const other = this.describedAt(address)?.serverAt(served);
+    if (other === undefined) this.suites.at(-1)?.rejectOtherFiles();
+    const server = other ?? this.defaultServer(keyOf(address));
     if (isRest) {
-      const server = other === undefined ? this.defaultServer() : undefined;
       const open = () => (server as ValkeyServer).web.restAddresses.connectAsDefault();
       return server?.setup.rest && { server, open };
     }
-    if (other !== undefined) return { server: other.serverAt(served), logins };
-    const server = this.defaultServer(keyOf(address));
     const isProvisional = server === this.implicit.get(PROVISIONAL);
-    return server && { server, logins: isProvisional ? 'any' : logins, isDefault: true };
+    return server && { server, logins: isProvisional ? 'any' : logins, isDefault: !other };
   }
 
   /** Undefined while the server of the suite is stopped. */
@@ -178,10 +193,10 @@ class ServersInUse {
     // Until `useServer` takes over, one server stands for all addresses, as its own will.
     const isProvisional =
       this.implicit.has(PROVISIONAL) ||
-      (this.isExpecting && this.implicit.size === 0 && key !== PRESET);
+      (this.isExpecting && this.implicit.size === 0 && !key.startsWith(PRESET));
     if (owner === undefined) return this.implicitServer(isProvisional ? PROVISIONAL : key);
     void owner.wake();
-    return owner.servers[0];
+    return serverOf(owner, key);
   }
 
   /** Tests that rely on the preset alone must not get the server of a suite that is over, or of another file. */
@@ -189,12 +204,18 @@ class ServersInUse {
     const suite = this.suites.at(-1);
     const isAway =
       suite?.stage === 'ended' || (suite?.stage === 'declared' && suite.isDeclaredEarly);
-    return key === PRESET && isAway ? undefined : suite;
+    return key.startsWith(PRESET) && isAway ? undefined : suite;
   }
 
   /** The servers that no test has asked for. */
   get implicitServers(): ValkeyServer[] {
     return [...this.implicit.values(), ...describedServers.all];
+  }
+
+  /** The tests have ended, so a client that they left open must not keep the process alive. A suite may not have run at all. */
+  releaseProcess(): void {
+    addressGuard.haveTestsEnded = true;
+    unref([...this.implicitServers, ...this.suites.flatMap(({ servers }) => servers)]);
   }
 
   /** For each server or cluster that a test may use now, its nodes. The default one comes first. */
@@ -212,22 +233,30 @@ class ServersInUse {
 
   private implicitServer(key: string): ValkeyServer {
     // The options of `useServer` are not known yet, so a provisional server has every module.
-    const usual =
-      key === PRESET ? presetOptions() : { modules: key === PROVISIONAL ? BUILT_IN_MODULES : [] };
-    const described = key === PRESET ? defaultDescription() : undefined;
-    const server = this.implicit.get(key) ?? startImplicit(described, usual).nodes[0];
-    this.implicit.set(key, server);
-    return server;
+    const usual = key.startsWith(PRESET)
+      ? presetOptions()
+      : { modules: key === PROVISIONAL ? BUILT_IN_MODULES : [] };
+    const described =
+      key === PRESET
+        ? defaultDescription()
+        : key.startsWith(OTHER)
+          ? otherDescription()
+          : undefined;
+    return this.implicit.getOrInsertComputed(key, () => {
+      const { nodes, ready } = startImplicit(described, usual);
+      this.startups.set(nodes[0], ready);
+      return nodes[0];
+    });
   }
 
   /** Resolves when the default server is ready, or when it is no use to wait for it any longer. */
   async whenReady(address: Address): Promise<void> {
     if (this.chosen !== null || this.ownRouteTo(address) !== undefined) return;
-    const other = describedServers.serving(address);
-    if (other !== undefined) return other.ready;
+    const startup = this.startupAt(address);
+    if (this.describedAt(address) !== undefined) return startup;
     const wake = () => this.ownerOf(keyOf(address))?.wake();
     if (wake() === null) await this.wait();
-    await wake();
+    await Promise.all([wake(), startup]);
   }
 
   /** Resolves when a suite or a server appears, or after `limitMs`. */
@@ -262,7 +291,18 @@ export function wakePreset(): void {
 
 /** The key of the implicit server for an address. */
 function keyOf(address: Address): string {
-  return addressGuard.presetServiceAt(address) === undefined ? addressKey(address) : PRESET;
+  const server = serviceAt(address)?.server;
+  if (server === undefined) return addressKey(address);
+  return typeof server === 'string' ? OTHER + server : PRESET;
+}
+
+/** Undefined if the preset does not serve the address. */
+function serviceAt(address: Address): PresetService | undefined {
+  return rowAt(address, ['preset']) && addressGuard.preset?.serviceAt(address);
+}
+
+function serverOf(suite: SuiteInUse, key: string): ValkeyServer | undefined {
+  return key.startsWith(OTHER) ? suite.serverFor(key.slice(OTHER.length)) : suite.servers[0];
 }
 
 export const serversInUse = new ServersInUse();
@@ -282,7 +322,9 @@ function isOwnAddress(address: Address): boolean {
 
 /** Whether a server has an address, or the preset serves a Sentinel there. */
 export function isOwnSentinel(address: Address): boolean {
-  return isOwnAddress(address) || describedServers.hasSentinelAt(address);
+  if (isOwnAddress(address)) return true;
+  const started = serversInUse.describedAt(address);
+  return started instanceof Deployment && started.hasSentinelAt(address);
 }
 
 /** The route of a `Redis` of the drop-in, which never leads to the network. */

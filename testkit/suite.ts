@@ -2,7 +2,13 @@
 
 import type { ResetOption } from '../api/testkit.js';
 import type { Checkpoint } from '../in-process/checkpoint.js';
-import { claims, guardAddresses } from '../in-process/connection/claimed-addresses.js';
+import {
+  addRow,
+  claimAt,
+  deleteRows,
+  finishedOwners,
+  guardAddresses,
+} from '../in-process/connection/claimed-addresses.js';
 import { EngineConnection } from '../in-process/connection/engine-connection.js';
 import type { RouteTarget } from '../in-process/connection/route.js';
 import { testFile } from '../in-process/connection/test-file.js';
@@ -25,6 +31,8 @@ export interface Subject {
   readonly isStopped: boolean;
   /** Empty while it has no servers. */
   reported(): readonly Reported[];
+  /** See `SuiteInUse`. Without it, its first server stands for all. */
+  serverFor?(id: string): ValkeyServer | undefined;
   /** Creates it, unless it exists. */
   create(): { readonly ready: Promise<void> };
   /** Restarts what a test has closed. */
@@ -50,6 +58,7 @@ const A_RESET: Requirement = {
 export class Suite implements SuiteSteps, SuiteInUse {
   stage: Stage = 'declared';
   isDeclaredEarly = false;
+  sharedTopLevel: string | undefined;
   private readonly subject: Subject;
   private mode: NonNullable<ResetOption['reset']> = true;
   private hasFixedPorts = false;
@@ -94,28 +103,52 @@ export class Suite implements SuiteSteps, SuiteInUse {
   private reserve(): void {
     this.unreserve();
     for (const address of this.addresses) {
-      const destination = () => this.destinationAt(address);
-      claims.add({ address, owner: this, destination, isReservation: true });
+      const target = () => this.destinationAt(address);
+      addRow({ kind: 'claim', address, owner: this, target, isReservation: true });
       disconnectReal(address);
     }
   }
 
   private unreserve(): void {
-    claims.delete(({ owner }) => owner === this);
+    deleteRows('claim', this);
   }
 
   /** A reservation leads to the server, which is created now. If it has been closed, connections are refused. */
   private destinationAt(address: Address): RouteTarget | undefined {
     void this.wake();
-    const owners: readonly object[] = this.servers;
-    return claims
-      .allAt(address)
-      .findLast(({ owner }) => owners.includes(owner))
-      ?.destination();
+    const owners = addressGuard.table.at(address).map(({ owner }) => owner);
+    return claimAt(
+      address,
+      owners.filter((owner) => !this.servers.some((one) => one === owner)),
+    )?.target();
   }
 
   wake(): Promise<void> | null {
     return this.subject.isStopped ? null : this.subject.create().ready;
+  }
+
+  serverFor(id: string): ValkeyServer | undefined {
+    return this.subject.serverFor ? this.subject.serverFor(id) : this.servers[0];
+  }
+
+  private get isDefaultUsed(): boolean {
+    return (
+      (addressGuard.activePreset !== null && this.addresses.length === 0) ||
+      this.servers.some(hasDefaultClient)
+    );
+  }
+
+  /** @param shared - An address of this suite. Without it, the default server is meant. */
+  rejectOtherFiles(shared?: Address): void {
+    const isRival = ({ addresses, sharedTopLevel: file }: Suite): boolean =>
+      file !== undefined &&
+      file !== (this.sharedTopLevel ?? file) &&
+      (shared === undefined || addresses.map(addressKey).includes(addressKey(shared)));
+    const rival = others(this).find(isRival);
+    if (rival === undefined) return;
+    throw new Error(
+      `Cannot tell which server a client is meant to reach: ${rival.sharedTopLevel} and ${this.sharedTopLevel} both have a server outside describe, and this runner applies that to all files. Call useServer inside describe, or run the files in isolation`,
+    );
   }
 
   /** The file that has the suite is being loaded. */
@@ -153,7 +186,7 @@ export class Suite implements SuiteSteps, SuiteInUse {
     await this.subject.discard();
     this.checkpoints = null;
     this.lastTest = null;
-    claims.finished.delete(this);
+    finishedOwners.delete(this);
     this.reserve();
   }
 
@@ -161,7 +194,7 @@ export class Suite implements SuiteSteps, SuiteInUse {
     this.unreserve();
     serversInUse.remove(this);
     await Promise.all(this.servers.map((server) => server.close()));
-    claims.vacated.clear();
+    deleteRows('vacated');
   }
 
   /** Before a test and its hooks. Nothing is reset while another test is running, such as its parent. */
@@ -174,6 +207,8 @@ export class Suite implements SuiteSteps, SuiteInUse {
     const isAlone = this.running.size === 0;
     this.running.add(test);
     this.rejectRivals();
+    for (const address of this.addresses) this.rejectOtherFiles(address);
+    if (this.sharedTopLevel && this.isDefaultUsed) this.rejectOtherFiles();
     await (isAlone ? this.step(() => this.prepare(test)) : this.busy);
   }
 
@@ -200,7 +235,7 @@ export class Suite implements SuiteSteps, SuiteInUse {
     if (test.hasNoHooks && mode !== 'snapshot') return;
     for (const other of others(this)) if (other.stage === 'ending') await other.end();
     serversInUse.chosen = null;
-    claims.vacated.clear();
+    deleteRows('vacated');
     await subject.create().ready;
     if (mode !== true) await subject.reopen();
     if (mode === false) return;
@@ -243,7 +278,7 @@ export class Suite implements SuiteSteps, SuiteInUse {
 
   private markEnded(): void {
     this.stage = 'ended';
-    for (const owner of [this, ...this.servers]) claims.finished.add(owner);
+    for (const owner of [this, ...this.servers]) finishedOwners.add(owner);
     serversInUse.promote(this);
   }
 
@@ -277,7 +312,7 @@ function others(suite: Suite): Suite[] {
 /** Gives the clients to the suite that has precedence now. */
 async function takeOver(): Promise<void> {
   serversInUse.chosen = null;
-  claims.vacated.clear();
+  deleteRows('vacated');
   serversInUse.handOver();
   await loopIterations(REPLY_ITERATIONS);
 }

@@ -5,10 +5,12 @@ import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { type Address, isLocalhost } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import { runNamedIn } from '../../redirect/node-options.js';
-import { ROUTES_VARIABLE } from '../../redirect/routes.js';
+import { inheritedRoutes, ROUTES_VARIABLE } from '../../redirect/routes.js';
 import { orElse } from '../../runtime/probes.js';
+import { planAddresses } from '../../testkit/project/address-plan.js';
 import { projectDirectory, runningUp } from '../../testkit/project/development.js';
 import { EnvFiles } from '../../testkit/project/env-files.js';
+import { namedIn, realIn } from '../../testkit/project/point-variables.js';
 import { type DescribedServer, findProjectFile } from '../../testkit/project/project-file.js';
 
 type Flags = CliOptions['flags'];
@@ -18,10 +20,16 @@ export function withProjectServer(options: CliOptions): CliOptions {
   // A health check may run in a directory that has been deleted.
   const cwd = orElse(undefined, () => projectDirectory(process.cwd()) && process.cwd());
   if (cwd === undefined) return options;
-  const first = findProjectFile(cwd, { ...new EnvFiles(cwd).preferred, ...process.env })
-    ?.servers[0];
-  if (first === undefined) return options;
-  const { host, port } = addressOf(first);
+  const isInTest = Boolean(process.env[ROUTES_VARIABLE]) && !inheritedRoutes().run?.isUp;
+  const env = { ...new EnvFiles(cwd, isInTest ? 'test' : 'development').preferred, ...process.env };
+  const file = findProjectFile(cwd, env);
+  const first = file?.servers[0];
+  if (!file || !first) return options;
+  const table = planAddresses(file, { agreed: namedIn([env], file), real: realIn(env, file) });
+  const { host, port } = addressOf(
+    first,
+    table.filter(({ isRest, server }) => server === 0 && !isRest),
+  );
   const hasLogin = passwordOf(options) !== undefined;
   const flags: Flags = {
     ...(port === 0 ? { '-s': byteString(host) } : { '-h': host, '-p': `${port}` }),
@@ -32,14 +40,14 @@ export function withProjectServer(options: CliOptions): CliOptions {
 }
 
 /** A remote host only under `exec`, which redirects it: the file may list that of production, so that tests stand in for it. */
-function addressOf(server: DescribedServer): Address {
-  const { addresses, implied = [], origin } = server;
+function addressOf(server: DescribedServer, addresses: readonly Address[]): Address {
+  const { origin } = server;
   const tlsPort = Number(settingOf(server, 'tls-port'));
   const isUnderExec = runNamedIn(process.env.NODE_OPTIONS) !== undefined;
   const isUsable = (one: Address): boolean => one.port !== tlsPort && (isUnderExec || isLocal(one));
   // A test must not find `up`.
   const up = isUnderExec || process.env[ROUTES_VARIABLE] ? undefined : runningUp(process.cwd());
-  const address = up?.addresses[0] ?? [...addresses, ...implied].find(isUsable);
+  const address = up?.addresses[0] ?? addresses.find(isUsable);
   if (address !== undefined)
     return isLocalhost(address) ? { ...address, host: LOOPBACK_ADDRESS } : address;
   throw new Error(

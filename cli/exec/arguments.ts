@@ -1,5 +1,6 @@
 /** Reads the arguments of `valkey-ts exec` and `up`: the settings of the standalone server, then `--` and a command. */
 
+import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { VERSION } from '../../runtime/version.js';
@@ -22,9 +23,12 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly config: Config;
   /** Whether `dir` is on the command line, and not only in a configuration file. */
   readonly hasDir: boolean;
+  /** `--dir`. With `--explain`, it may not exist, and is not in `config`. */
+  readonly directory: string | undefined;
   /** `--strict`. */
   readonly failsOnRejections: boolean;
   readonly isolates: boolean;
+  readonly explains: boolean;
   /** These two are undefined if `valkey-ts.config.json` decides. */
   readonly listen: boolean | undefined;
   readonly programs: boolean | undefined;
@@ -35,10 +39,11 @@ All settings of the server work here too, such as --emulate redis@7.0, --bundle,
 --requirepass or --shards 3. They override valkey-ts.config.json.
 
 The command gets REDIS_URL, REDIS_HOST, REDIS_PORT and the same variables with
-VALKEY_. Other variables that name a Redis, also in .env files, lead to the
-server too. Node processes reach it at localhost:6379, and their requests to
-other servers are rejected. With --listen, clients in any language reach it
-there. The command does not start beside another server. See docs/exec.md.
+VALKEY_. Each other address of a Redis in a variable, also in the .env files for
+tests, gets a server of its own. Node processes reach the first at localhost:6379,
+and their requests to other servers are rejected. With --listen, clients in any
+language reach it there. The command does not start beside another server.
+See docs/exec.md.
 
 With VALKEY_TS_REPORT=directory, each failed test leaves an HTML report there.
 
@@ -90,8 +95,9 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
     options,
   } = splitArguments(args);
   program.parse(options, { from: 'user' });
-  const { dir, isolate, listen, port, programs, strict } = program.opts<{
+  const { dir, explain, isolate, listen, port, programs, strict } = program.opts<{
     dir?: string;
+    explain?: true;
     isolate?: true;
     listen?: boolean;
     port?: string;
@@ -105,11 +111,12 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
     reject('--sentinel. Give a server the key "sentinel" in valkey-ts.config.json');
   if (program.args.at(0) === '-' || program.args.at(-1) === '-')
     reject('settings on standard input');
-  const canRun = isUp || Boolean(file);
-  if (dir && canRun) makeDirectory(dir);
+  const canRun = isUp || Boolean(file ?? explain);
+  const isDirUsed = dir !== undefined && canRun && !explain;
+  if (dir && isDirUsed) makeDirectory(dir);
   const settings = [
     ...program.args,
-    ...(dir === undefined || !canRun ? [] : ['--dir', dir]),
+    ...(isDirUsed ? ['--dir', dir] : []),
     ...(port === undefined ? [] : ['--port', port]),
   ];
   const config = new Config();
@@ -124,9 +131,11 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
     isUp,
     command: file ? [file, ...rest] : null,
     config,
+    directory: dir && resolve(dir),
     hasDir: /^dir /im.test(loaded.lines),
     failsOnRejections: Boolean(strict),
     isolates: Boolean(isolate),
+    explains: Boolean(explain),
     listen: isUp || listen,
     programs,
   };
@@ -150,6 +159,7 @@ function programFor(name: Subcommand): Command {
     .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to the end of PATH')
     .option('--no-programs', 'override "programs" in valkey-ts.config.json')
     .addOption(forExec('--isolate', 'give each Node test worker its own copy of the server'))
+    .option('--explain', 'print the servers, and where each variable leads; start nothing')
     .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
     .helpOption('-h, --help', 'print this help and exit')
     .addHelpText('after', help)

@@ -9,7 +9,7 @@ import { ipsOf } from '../../redirect/local-servers.js';
 import { type Endpoint, listenPaused } from '../../runtime/listen.js';
 import type { OpenedSockets } from '../../server/context/network.js';
 import { backlogOf } from '../../server/network/bind-addresses.js';
-import type { PlannedServer } from './listen-plan.js';
+import type { PlannedServer } from './run-plan.js';
 import { isWithoutIpv6 } from './sockets.js';
 
 type Accept = (accepted: net.Socket) => void;

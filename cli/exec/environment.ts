@@ -3,16 +3,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reportFolder } from '../../in-process/report/failures.js';
-import {
-  type Address,
-  addressKey,
-  distinct,
-  isHttpUrl,
-  loopbackAt,
-} from '../../redirect/address.js';
+import { additionsTo } from '../../redirect/additions.js';
+import { type Address, addressKey, distinct, loopbackAt } from '../../redirect/address.js';
 import { isInArchive, preloadFlag, withPreload } from '../../redirect/node-options.js';
 import {
-  NO_SERVER_PORT,
   type PortRoute,
   ROUTES_VARIABLE,
   type Routes,
@@ -22,13 +16,13 @@ import {
 import { preferWrapper, startedDirectory, writeVariables } from '../../redirect/run-directory.js';
 import { isUsualVariable } from '../../redirect/variables.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../runtime/own-files.js';
+import { derivedNames } from '../../testkit/project/file-variables.js';
 import { pointVariables } from '../../testkit/project/point-variables.js';
-import { addressesOf, type ProjectFile } from '../../testkit/project/project-file.js';
 import { RESTRICTIONS } from '../../testkit/project/resolve-options.js';
 import type { ExecArguments } from './arguments.js';
 import { writeNodeWrapper } from './node-wrapper.js';
 import { addPrograms } from './programs.js';
-import type { RunVariables } from './run-variables.js';
+import type { PlannedServer, RunPlan } from './run-plan.js';
 import { type ExecSetup, isPortOf } from './setup.js';
 import { socketPaths } from './sockets.js';
 
@@ -49,33 +43,34 @@ const PRELOAD = 'preload.js';
 
 /** The variables name the first server. @param run - The run directory, in which this stores the files that they refer to. */
 export function environmentFor(
-  { restPort, servers, setup }: ServedPorts,
+  { servers, setup }: ServedPorts,
   routes: Routes,
-  file: ProjectFile,
-  variables: RunVariables,
+  { file, variables }: RunPlan,
   run: string,
   tell: (text: string) => void,
 ): NodeJS.ProcessEnv {
   const served = (address: Address) => {
     if (routes.listening?.includes(addressKey(address))) return address;
     const port = routedPort(routes.ports, address);
-    return port === undefined || port === NO_SERVER_PORT ? undefined : loopbackAt(port);
+    return port === undefined ? undefined : loopbackAt(port);
   };
   const env = { ...variables.env };
-  pointVariables(env, file, variables.fromFiles, {
+  pointVariables(env, file, variables.unset, {
     first: loopbackAt(servers[0]?.port ?? 0),
-    rest: loopbackAt(restPort || NO_SERVER_PORT),
     served,
-    isOwn: (address) => routes.own.includes(addressKey(address)),
+    isOwn: (address) => routes.rules.own.includes(addressKey(address)),
     listens: routes.listening !== undefined,
     password: setup.plan.config.path('requirepass'),
   });
   const only = (isWanted: (name: string) => boolean) =>
     Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
-  env[ROUTES_VARIABLE] = JSON.stringify({
-    ...routes,
-    variables: only((name) => variables.fileNames.includes(name)),
-  });
+  const { disputed, values } = variables.ofFiles;
+  const [additions, derived] = [additionsTo(process.env, env), derivedNames(variables.files, env)];
+  const added = only(
+    (name) => name in additions && !isUsualVariable(name) && !derived.includes(name),
+  );
+  const ofFiles = { values: only((name) => name in values || name in added), disputed };
+  env[ROUTES_VARIABLE] = JSON.stringify({ ...routes, variables: ofFiles, added });
   writeVariables(
     run,
     only((name) => name === ROUTES_VARIABLE || isUsualVariable(name)),
@@ -83,11 +78,10 @@ export function environmentFor(
   const preload = preloadPath(run);
   const flag = preloadFlag(preload, run);
   env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
-  if (routes.reportsTests)
-    env.MOCHA_OPTIONS = `${env.MOCHA_OPTIONS ?? ''} --require "${preload}"`.trim();
+  if (routes.report) env.MOCHA_OPTIONS = `${env.MOCHA_OPTIONS ?? ''} --require "${preload}"`.trim();
   writeNodeWrapper(run, flag);
   preferWrapper(env, run);
-  const warning = routes.hasPrograms && addPrograms(env, run, flag);
+  const warning = routes.run?.hasPrograms && addPrograms(env, run, flag);
   if (warning) tell(warning);
   // The command is not a worker, even if a test has started `exec`.
   if (routes.isolation) for (const name of WORKER_VARIABLES) delete env[name];
@@ -96,8 +90,7 @@ export function environmentFor(
 
 export function routesOf(
   served: readonly ServedPorts[],
-  file: ProjectFile,
-  { named }: RunVariables,
+  { file, servers: planned, table }: RunPlan,
   args: ExecArguments,
   run: string,
 ): Routes {
@@ -109,46 +102,41 @@ export function routesOf(
   const paths = socketPaths(sockets);
   const restrictions = RESTRICTIONS.filter((name) => args.parameters.includes(name));
   const isDirect = (address: Address) => [...tls, ...paths].includes(addressKey(address));
-  const [first] = served as [ServedPorts];
-  const others = named.filter(
-    ({ address }) => !served.some(({ setup }) => isPortOf(setup, address)),
-  );
   const http = served.flatMap(({ servers: { length }, setup }) => {
     const { httpPort } = setup.plan.config.values;
     const all = Array.from({ length }, (_, i) => loopbackAt(httpPort + i));
     return all.filter((one) => isPortOf(setup, one)).map(addressKey);
   });
-  const ports: PortRoute[] = [
-    // Clients with a TLS option connect to these too.
-    ...servers.map(({ port }) => ({ ...loopbackAt(port), to: port })),
-    ...served.flatMap(({ portAt, setup: { described }, sockets }) =>
-      [...addressesOf(described), ...(described.implied ?? []), ...sockets]
-        .filter((one) => !(file.listen && isDirect(one)))
-        .map((one) => ({ ...one, to: portAt(one) })),
-    ),
-    ...(first.restPort === 0 ? [] : [{ ...loopbackAt(first.restPort), to: first.restPort }]),
-    ...others.flatMap(({ address, name, url }) => {
-      if (isHttpUrl(url)) return { ...address, to: first.restPort || NO_SERVER_PORT };
-      // The file decides whether the usual variables stand for its first server.
-      const isLeftOut = isUsualVariable(name) && !first.setup.described.hasUsualAddresses;
-      return isLeftOut || isDirect(address)
-        ? []
-        : { ...address, to: first.servers[0]?.port ?? NO_SERVER_PORT };
-    }),
-  ];
+  const ports = served.flatMap(
+    ({ portAt, restPort, servers: nodes, sockets: own }, i): PortRoute[] => {
+      const server = (planned[i] as PlannedServer).id;
+      const rows = table.filter((one) => one.server === server);
+      const others = own.map(({ host, port }) => ({ host, port, server }));
+      return [
+        // Clients with a TLS option connect to these too.
+        ...nodes.map(({ port }) => ({ ...loopbackAt(port), server, to: port })),
+        ...(restPort === 0
+          ? []
+          : [{ ...loopbackAt(restPort), server, isRest: true, to: restPort }]),
+        ...[...rows, ...others]
+          .filter((one) => !(file.listen && isDirect(one)))
+          .map((one) => ({ ...one, to: 'isRest' in one ? restPort : portAt(one) })),
+      ];
+    },
+  );
   return {
     ports: distinct(ports),
-    allow: file.allow,
-    own: [...tls, ...http, ...paths],
-    started: startedDirectory(run),
-    variables: {},
-    run,
-    reportsTests: reportFolder() !== '' || undefined,
-    isOfUp: args.isUp || undefined,
-    hasPrograms: file.programs,
-    isolation: args.isolates ? 'possible' : undefined,
-    restrictions: Object.fromEntries(restrictions.map((name) => [name, args.config.text(name)])),
     listening: file.listen ? sockets.map(addressKey) : undefined,
+    rules: { allow: file.allow, own: [...tls, ...http, ...paths], started: startedDirectory(run) },
+    run: {
+      directory: run,
+      isUp: args.isUp || undefined,
+      hasPrograms: file.programs,
+      restrictions: Object.fromEntries(restrictions.map((name) => [name, args.config.text(name)])),
+    },
+    isolation: args.isolates ? 'possible' : undefined,
+    report: reportFolder() === '' ? undefined : {},
+    variables: { values: {}, disputed: [] },
   };
 }
 

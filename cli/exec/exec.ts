@@ -12,31 +12,21 @@ import { resolve } from 'node:path';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { acceptTestMessages } from '../../redirect/test-messages.js';
-import {
-  addressesIn,
-  type Env,
-  invalidVariable,
-  isUsualVariable,
-  usualAddresses,
-} from '../../redirect/variables.js';
+import { addressesIn, invalidVariable, isUsualVariable } from '../../redirect/variables.js';
 import { acceptRequests } from '../../redirect/worker-servers.js';
 import { FatalConfigError } from '../../server/config/file.js';
-import { DATA_NAMES } from '../../server/config/file-path.js';
-import { EnvFiles } from '../../testkit/project/env-files.js';
-import {
-  addressesOf,
-  findProjectFile,
-  type ProjectFile,
-} from '../../testkit/project/project-file.js';
+import { settingsFor } from '../../server/config/given-settings.js';
+import type { DescribedServer, ProjectFile } from '../../testkit/project/project-file.js';
 import { type ExecArguments, readArguments, type Subcommand } from './arguments.js';
 import { runCommand } from './command.js';
 import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
+import { explanationOf } from './explain.js';
 import { Interrupts } from './interrupts.js';
-import { listenPlanFor, type PlannedServer, WITHOUT_LISTEN } from './listen-plan.js';
+import { type PlannedServer, planRun, type RunPlan } from './run-plan.js';
 import { RunServers } from './run-servers.js';
-import { type RunVariables, variablesFor } from './run-variables.js';
-import { checkIsolation, isPortOf, needsEngine, setupOf, withVariables } from './setup.js';
+import { checkDisputes } from './run-variables.js';
+import { needsEngine } from './setup.js';
 import { checkAddresses } from './sockets.js';
 import { announce, untilStopped, withDevelopmentDirectory } from './up.js';
 
@@ -54,15 +44,21 @@ export async function exec(name: Subcommand, given: readonly string[]): Promise<
   let stopCommand = async (): Promise<unknown> => undefined;
   try {
     const read = readArguments(name, given);
-    const envFiles = new EnvFiles(process.cwd());
-    const file = projectFor(read, { ...envFiles.preferred, ...process.env });
-    const args = read.isUp ? withDevelopmentDirectory(read, file) : read;
-    for (const warning of [...args.warnings, ...warningsFor(file, args)]) tell(warning);
+    const args = read.isUp ? withDevelopmentDirectory(read) : read;
+    const plan = planRun(args);
+    const { file, servers: planned } = plan;
+    for (const warning of [...args.warnings, ...warningsFor(file, read)]) tell(warning);
+    if (args.explains) {
+      process.stdout.write(explanationOf(plan, args.directory));
+      return await check(plan, args, given).catch(({ message }) =>
+        tell(`a run would be rejected: ${message}`),
+      );
+    }
+    await check(plan, args, given);
     const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
     process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
     if (args.isolates) acceptRequests(run);
     if (reportFolder() !== '') acceptTestMessages(run);
-    const { planned, variables } = await planAll(file, envFiles, args, given);
     const opened = await openEarly(early, planned, args);
     const startEngines = () => RunServers.start(planned, file, args, run, early, opened);
     const first = opened === undefined ? await startEngines() : undefined;
@@ -70,10 +66,9 @@ export async function exec(name: Subcommand, given: readonly string[]): Promise<
     const running = first?.running ?? [];
     if (args.isUp) announce(running, args);
     else if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
-    const plainRoutes = routesOf(served, file, variables, args, run);
+    const plainRoutes = routesOf(served, plan, args, run);
     const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
-    const envOf = () =>
-      environmentFor(served[0] as ServedPorts, routes, file, variables, run, tell);
+    const envOf = () => environmentFor(served[0] as ServedPorts, routes, plan, run, tell);
     const interrupts = new Interrupts();
     const command = args.command
       ? runCommand(args.command, envOf(), interrupts, tell)
@@ -95,43 +90,24 @@ export async function exec(name: Subcommand, given: readonly string[]): Promise<
   }
 }
 
-function projectFor({ config, listen, programs }: ExecArguments, env: Env): ProjectFile {
-  const addresses = usualAddresses(env);
-  const dataNames = DATA_NAMES.map((name) => config.path(name));
-  const file = findProjectFile(process.cwd(), env, dataNames) ?? {
-    servers: [{ origin: '', addresses, hasUsualAddresses: true, options: {}, isCluster: false }],
-    allow: [],
-  };
-  return {
-    ...file,
-    ...(listen !== undefined && { listen }),
-    ...(programs !== undefined && { programs }),
-  };
-}
-
-/** @throws {Error} When a setting is invalid, or an address is taken. */
-async function planAll(
-  file: ProjectFile,
-  envFiles: EnvFiles,
-  args: ExecArguments,
+/** @throws {Error} When the command could reach a real server, or an address is taken. */
+async function check(
+  plan: RunPlan,
+  { command, explains, isUp }: ExecArguments,
   given: readonly string[],
-): Promise<{ planned: PlannedServer[]; variables: RunVariables }> {
-  const setups = file.servers.map((described, i) => setupOf(described, i, args));
-  if (args.isolates) setups.forEach(checkIsolation);
-  const variables = variablesFor(file, envFiles, (address) =>
-    setups.some((one) => isPortOf(one, address)),
-  );
-  const planned = setups.map((setup, i) => ({
-    setup: withVariables(setup, i, variables),
-    listening: file.listen ? listenPlanFor(setup) : WITHOUT_LISTEN,
-  }));
-  const served = [
-    ...file.servers.flatMap((one) => [...addressesOf(one), ...(one.implied ?? [])]),
-    ...variables.named.map(({ address }) => address),
-  ];
-  const sockets = planned.flatMap(({ listening }) => listening.sockets);
-  if (file.listen !== false) await checkAddresses(served, sockets, args.isUp ? null : given);
-  return { planned, variables };
+): Promise<void> {
+  const { file, isNodeOnly, servers, table, variables } = plan;
+  if (!isNodeOnly && (command || (explains && !isUp)))
+    checkDisputes(variables, isUp ? 'up' : 'exec');
+  const { agreed, overridden } = variables.named;
+  const named = [...agreed, ...overridden].flatMap(({ address }) => address ?? []);
+  const sockets = servers.flatMap(({ listening }) => listening.sockets);
+  if (file.listen === false) return;
+  // Without --listen, a fixed port would still be opened.
+  const { port } = (servers[0] as PlannedServer).setup.options;
+  if (port && !isUp) await checkAddresses([], [{ host: 'localhost', port }], null);
+
+  await checkAddresses([...table, ...named], sockets, isUp ? null : given);
 }
 
 /** Opens the ports of all servers, or of none if the engine must come first. */
@@ -182,11 +158,18 @@ function warningsFor({ servers }: ProjectFile, args: ExecArguments): string[] {
   const invalid = addressesIn(process.env).filter(
     ({ address, name }) => address === undefined && isUsualVariable(name),
   );
+  const setsDir = ({ options }: DescribedServer) =>
+    [...settingsFor(['dir'], options.config)].length > 0;
   const stopped = servers.filter(({ options }) => options.clock === 'manual' && !isUp);
   return [
     ...invalid.map((named) => invalidVariable(named).message),
-    ...(parameters.includes('dir') ? [] : servers.flatMap(({ dirWarning }) => dirWarning ?? [])),
-    ...(parameters.includes('dir') && !hasDir
+    ...(parameters.includes('dir') || isUp
+      ? []
+      : servers.flatMap(({ dirWarning }) => dirWarning ?? [])),
+    ...(isUp && !hasDir && (parameters.includes('dir') || servers.some(setsDir))
+      ? ['up does not use a dir that is set in a file. To choose one, pass --dir']
+      : []),
+    ...(parameters.includes('dir') && !hasDir && !isUp
       ? [
           'the dir of the configuration file is read, but not changed. To keep the data of this run, pass --dir',
         ]

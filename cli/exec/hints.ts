@@ -73,7 +73,7 @@ export class Hints {
   /** Call it when the command has exited with `code`. */
   finish(
     events: readonly RunEvent[],
-    { hasPrograms, listening }: Routes,
+    { listening, run }: Routes,
     command: readonly string[],
     code: number,
   ): void {
@@ -84,7 +84,7 @@ export class Hints {
       this.clients.length > 0 ||
       events.some(({ kind }) => kind === 'server-started');
     const mayMissProgram = code === NOT_FOUND || (code > 0 && code < NOT_FOUND && !wasUsed);
-    const missing = mayMissProgram && !hasPrograms ? missingPrograms(command) : [];
+    const missing = mayMissProgram && !run?.hasPrograms ? missingPrograms(command) : [];
     if (missing.length > 0)
       this.tell(`PATH has no ${missing.join(' or ')}. If the command needs that, add --programs`);
     // A command that fails has its own message, and may not have come as far as connecting.

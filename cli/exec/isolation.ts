@@ -140,16 +140,18 @@ function routesTo(
 ): PortRoute[] {
   const own = copies.flatMap(({ port: to, web }, i) => {
     const { deployment, restPort, sockets } = shared[i] as RunningServer;
+    const routes = ports.filter((route) => route.to === deployment.nodes[0].port);
+    const { server = i } = routes[0] ?? {};
     const addresses = [
-      { host: LOOPBACK_ADDRESS, port: to },
-      ...ports.filter((route) => route.to === deployment.nodes[0].port),
-      ...socketPaths(sockets).map((host) => ({ host, port: 0 })),
+      { host: LOOPBACK_ADDRESS, port: to, server },
+      ...routes,
+      ...socketPaths(sockets).map((host) => ({ host, port: 0, server })),
     ];
     const rest =
       restPort === 0
         ? []
         : [
-            { host: LOOPBACK_ADDRESS, port: web.restPort },
+            { host: LOOPBACK_ADDRESS, port: web.restPort, server, isRest: true },
             ...ports.filter((route) => route.to === restPort),
           ];
     return [

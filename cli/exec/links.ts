@@ -3,7 +3,7 @@
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
 import { connectError } from '../../redirect/connect-error.js';
-import { isAllowed } from '../../redirect/routing.js';
+import { howToAllow, isAllowed } from '../../redirect/routing.js';
 import { appendEvent, startedDirectory } from '../../redirect/run-directory.js';
 import type { ProjectFile } from '../../testkit/project/project-file.js';
 import type { ExecSetup } from './setup.js';
@@ -19,10 +19,9 @@ export function linkGuard(
   return (address) => {
     const own = [...primary, ...addressGuard.listeningKeys()];
     if (isAllowed(address, [], { allow, own, started: startedDirectory(run) })) return undefined;
-    const text = JSON.stringify(formatAddress(address));
     appendEvent(run, {
       kind: 'warning',
-      text: `refused a server's link to ${formatAddress(address)}, which is not a test server. Allow it with {"allow": [${text}]} in valkey-ts.config.json`,
+      text: `refused a server's link to ${formatAddress(address)}, which is not a test server. Use the address of a test server, or ${howToAllow(address)}`,
     });
     return connectError('ECONNREFUSED', address);
   };

@@ -2,7 +2,7 @@
 import { DEFAULT_SHARDS } from '../../in-process/data-options.js';
 import { type Address, distinct, localPorts } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
-import { DEFAULT_ADDRESS } from '../../redirect/variables.js';
+import type { ServedAddress } from '../../redirect/routes.js';
 import type { ListedPorts } from '../../testkit/project/deployment.js';
 import { addressesOf } from '../../testkit/project/project-file.js';
 import type { ExecSetup } from './setup.js';
@@ -11,14 +11,13 @@ export interface ListenPlan extends ListedPorts {
   readonly sockets: readonly Address[];
 }
 
-export interface PlannedServer {
-  readonly setup: ExecSetup;
-  readonly listening: ListenPlan;
-}
-
-export const WITHOUT_LISTEN: ListenPlan = { sockets: [], nodePorts: [], sentinelPorts: [] };
-
-export function listenPlanFor(setup: ExecSetup): ListenPlan {
+/** @param needed - The addresses that get sockets even without `--listen`. */
+export function listenPlanFor(
+  setup: ExecSetup,
+  listens: boolean,
+  needed: readonly Address[],
+): ListenPlan {
+  if (!listens) return { sockets: needed, nodePorts: [], sentinelPorts: [] };
   const { described, options, plan } = setup;
   const { port } = options;
   const { tlsPort } = plan.config.values;
@@ -31,7 +30,10 @@ export function listenPlanFor(setup: ExecSetup): ListenPlan {
       one ? { host: 'localhost', port: one } : [],
     ),
     // `port` moves the server away from the default address, unless the file or a variable names that too.
-    ...addressesOf(described).filter((one) => port === undefined || one !== DEFAULT_ADDRESS),
+    ...addressesOf(described).filter(
+      (one) => port === undefined || (one as Partial<ServedAddress>).source !== 'default',
+    ),
+    ...needed,
   ];
   return {
     sockets: distinct(sockets.filter(isLocal)),

@@ -17,7 +17,7 @@ import { Hints } from './hints.js';
 import type { Interrupts } from './interrupts.js';
 import { serveWorkers } from './isolation.js';
 import { linkGuard } from './links.js';
-import type { PlannedServer } from './listen-plan.js';
+import type { PlannedServer } from './run-plan.js';
 import { RunReport } from './run-report.js';
 import {
   consoleUrlOf,

@@ -1,62 +1,84 @@
 /** The servers that the environment and the `.env` files of a run name. */
-import { randomUUID } from 'node:crypto';
+import { relative } from 'node:path';
 import type { UrlLogin } from '../../protocol/connection.js';
-import { type Address, isHttpUrl } from '../../redirect/address.js';
+import { type Address, addressKey, isHttpUrl } from '../../redirect/address.js';
+import { isLocal } from '../../redirect/local-servers.js';
 import {
   type Env,
+  isUsualVariable,
   type NamedAddress,
   optionalLogins,
-  tokenNamesOf,
 } from '../../redirect/variables.js';
-import { type EnvFiles, serverVariables } from '../../testkit/project/env-files.js';
-import { isListedIn, namedIn } from '../../testkit/project/point-variables.js';
+import type { NamedServers } from '../../testkit/project/address-plan.js';
+import type { EnvFiles } from '../../testkit/project/env-files.js';
+import { type ProjectVariables, projectVariables } from '../../testkit/project/file-variables.js';
+import { namedIn, realIn, unsetIn } from '../../testkit/project/point-variables.js';
 import type { ProjectFile } from '../../testkit/project/project-file.js';
 
 export interface RunVariables {
+  readonly files: EnvFiles;
+  readonly ofFiles: ProjectVariables;
   /** The environment, with the variables of the files that name a server. They do not lead to the run's servers yet. */
   readonly env: Env;
-  /** The names of those in the files. */
-  readonly fileNames: readonly string[];
-  /** See `EnvFiles.preferred`. */
-  readonly fromFiles: Env;
-  /** Also those of files that have lost to others, which a program may load all the same. */
-  readonly named: readonly (NamedAddress & { readonly address: Address })[];
+  readonly named: Required<NamedServers>;
+  /** See `unsetIn`. */
+  readonly unset: readonly string[];
   readonly logins: readonly UrlLogin[];
-  /** Set if a variable names a REST API that no server of the project file has. */
-  readonly restToken: string | undefined;
+  /** The tokens that the variables have for a REST API. */
+  tokensAt(address: Address): string[];
 }
 
+/** @param isOwnPort - Whether an address is the `tls-port` or `http-port` of a server. */
 export function variablesFor(
   file: ProjectFile,
   files: EnvFiles,
   isOwnPort: (address: Address) => boolean,
 ): RunVariables {
-  const ofFiles = serverVariables(files.all, file.allow, isListedIn(file), true);
-  const env = { ...ofFiles, ...process.env };
-  const sources = [{ ...files.preferred, ...env }, ...files.all];
-  const hasAddress = (one: NamedAddress): one is RunVariables['named'][0] =>
-    one.address !== undefined;
-  const named = namedIn(sources, file).filter(hasAddress);
-  const isRest = ({ address, url }: NamedAddress): boolean =>
-    isHttpUrl(url) && !(address && isOwnPort(address));
-  const tokenNames = namedIn([env], file)
-    .filter(isRest)
-    .map(({ name }) => tokenNamesOf(name));
-  const given = tokenNames.map(([name]) => env[name] ?? '').find((token) => /^\S+$/.test(token));
-  const restToken = tokenNames.length === 0 ? undefined : (given ?? randomUUID());
-  for (const [name, readOnlyName] of tokenNames) {
-    env[name] = restToken;
-    if (env[readOnlyName] !== undefined) env[readOnlyName] = restToken;
-  }
-  const logins = new Map(
-    sources.flatMap(optionalLogins).map((login) => [JSON.stringify(login), login]),
-  );
+  const ofFiles = projectVariables(files, file, process.env);
+  const env = { ...ofFiles.values, ...process.env };
+  const singles = [...files.files().values()];
+  const sources = [env, ...files.packages().values(), ...singles];
+  const needsServer = ({ address, name, url }: NamedAddress): boolean =>
+    !(address && isOwnPort(address) && (isHttpUrl(url) || !isUsualVariable(name)));
+  const tokensAt = (address: Address): string[] =>
+    namedIn(sources, file)
+      .filter((one) => one.address && addressKey(one.address) === addressKey(address))
+      .flatMap(({ name }) =>
+        ['_TOKEN', '_READ_ONLY_TOKEN'].map((end) => name.replace(/_?URL$/i, '') + end),
+      )
+      .flatMap((name) => sources.map((source) => source[name] ?? ''))
+      .filter((token) => /^\S+$/.test(token));
+  const logins = sources.flatMap(optionalLogins).map((one) => [JSON.stringify(one), one] as const);
   return {
+    files,
+    ofFiles,
     env,
-    fileNames: Object.keys(ofFiles),
-    fromFiles: files.preferred,
-    named,
-    logins: [...logins.values()],
-    restToken,
+    named: {
+      agreed: namedIn([env], file).filter(needsServer),
+      disputed: ofFiles.disputes.map(({ named }) => named).filter(needsServer),
+      overridden: namedIn(singles, file).filter(needsServer),
+      real: sources.flatMap((source) => realIn(source, file)),
+    },
+    unset: unsetIn([...files.packages().values()], file, ofFiles.disputed),
+    logins: [...new Map(logins).values()],
+    tokensAt,
   };
+}
+
+/** @throws {Error} When a program outside Node could load the address of a real server, which no variable hides. */
+export function checkDisputes({ files, ofFiles }: RunVariables, subcommand: string): void {
+  const remote = ofFiles.disputes.find(({ named }) => named.address && !isLocal(named.address));
+  if (remote === undefined) return;
+  const { address, name } = remote.named;
+  const places = [...files.packages()].flatMap(([path, own]) =>
+    name in own ? relative('.', path) || '.' : [],
+  );
+  throw new Error(
+    [
+      `packages disagree on ${name} (${places.join(', ')}), so each keeps its own value. The command was not started, because a program outside Node could reach the real ${addressKey(address as Address)}.`,
+      `  Run valkey-ts ${subcommand} in each package, or set ${name} for all of them.`,
+      '  Or, if all clients run in Node, where they are redirected, put this into valkey-ts.config.json:',
+      '    { "listen": false }',
+    ].join('\n'),
+  );
 }

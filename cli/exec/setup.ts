@@ -1,5 +1,6 @@
 /** Combines the description of a server with the command line of `valkey-ts exec`, which overrides it. */
 
+import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { ClusterOptions, ServerOptions } from '../../api/index.js';
 import { DEFAULT_SHARDS, TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
@@ -80,16 +81,22 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
   }
 }
 
-/** Adds what the variables ask of a server. Only a single server has a REST API. */
-export function withVariables(
+/** Whether it is a cluster, or has Sentinels. */
+export function hasNodes({ described, options }: ExecSetup): boolean {
+  return (options.shards ?? options.replicas ?? described.sentinel) !== undefined;
+}
+
+/** Adds the logins and tokens of the variables. @param rest - The addresses that stand for the server's REST API. */
+export function withLogins(
   setup: ExecSetup,
-  index: number,
-  { logins, restToken: token }: RunVariables,
+  { logins, tokensAt }: RunVariables,
+  rest: readonly Address[],
 ): ExecSetup {
-  const { described, options } = setup;
-  const isSingle = (options.shards ?? options.replicas ?? described.sentinel) === undefined;
-  const hasRest = index === 0 && isSingle && token !== undefined;
-  return { ...setup, logins, options: hasRest ? { ...options, rest: { token } } : options };
+  if (rest.length === 0) return { ...setup, logins };
+  const [token = randomUUID(), ...others] = new Set(rest.flatMap(tokensAt));
+  const rules = [...others.map((one) => `${one} default`), setup.plan.config.text('rest-token')];
+  const plan = planWith(setup.plan, new Map([['rest-token', rules.join(' ').trim()]]));
+  return { ...setup, logins, plan, options: { ...setup.options, rest: { token } } };
 }
 
 /** Whether an address is the `tls-port` or `http-port` of a node, which clients reach without redirection. */

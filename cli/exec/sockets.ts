@@ -13,7 +13,6 @@ import {
 } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
 import {
-  howToStop,
   IPV6_LOOPBACK,
   ipsOf,
   isBound,
@@ -92,7 +91,7 @@ export async function checkAddresses(
   const { outside } = addressGuard;
   const isOfOuterRun = (address: Address): boolean =>
     outside !== null &&
-    !outside.routes?.isOfUp &&
+    !outside.routes?.run?.isUp &&
     (outside.isOwn(address) ||
       outside.routes?.listening?.includes(addressKey(address)) === true ||
       (isLocal(address) && outside.routes?.ports.some(({ to }) => to === address.port) === true));
@@ -110,11 +109,14 @@ export async function checkAddresses(
       : []),
     ...(others.length > 0 ? [`another process listens at ${listOf(others)}`] : []),
   ].join(', and ');
+  // No command is suggested for a stranger: a server without persistence, or a container, could lose its data.
   const remedies = [
     ...(ofUp.length > 0
       ? [`  Stop it with Ctrl+C in its terminal, or with:\n    kill ${up?.pid}`]
       : []),
-    ...others.map(howToStop),
+    ...(others.length > 0
+      ? ['  Stop that process once its data is safe, or choose another address.']
+      : []),
   ];
   if (given === null) throw new Error([`${causes}.`, ...remedies].join('\n'));
   const end = given.includes('--') ? given.indexOf('--') : given.length;
@@ -127,11 +129,11 @@ export async function checkAddresses(
   throw new Error(
     [
       `${causes}. The command was not started, because it could change that server's data.`,
-      ...remedies,
-      '  Or, if all clients run in Node, where exec redirects them:',
+      '  If all clients run in Node, where exec redirects them, that server can keep running:',
       `    npx valkey-ts exec ${command.join(' ')}`,
       '  To make that the default, put this into valkey-ts.config.json:',
       '    { "listen": false }',
+      ...remedies.map((text) => text.replace('Stop', 'Otherwise, stop')),
     ].join('\n'),
   );
 }

@@ -4,6 +4,7 @@ import { PARAMETERS, parameterNamed } from '../../server/config/parameters/table
 
 const WITHOUT_VALUE = [
   'bundle',
+  'explain',
   'help',
   'isolate',
   'listen',

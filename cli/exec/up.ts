@@ -6,13 +6,12 @@ import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import { systemErrorText } from '../../runtime/strerror.js';
-import { settingsFor } from '../../server/config/given-settings.js';
 import {
   developmentDirectory,
   makeDevelopmentDirectory,
   recordUp,
 } from '../../testkit/project/development.js';
-import { addressesOf, type ProjectFile } from '../../testkit/project/project-file.js';
+import { addressesOf } from '../../testkit/project/project-file.js';
 import type { ExecArguments } from './arguments.js';
 import type { RunningCommand } from './command.js';
 import type { RunningServer } from './servers.js';
@@ -20,19 +19,15 @@ import type { RunningServer } from './servers.js';
 const ENDING_SIGNALS = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const;
 
 /** Gives `up` its directory, unless `--dir` names one. That of a file is a real server's, or belongs to the tests. */
-export function withDevelopmentDirectory(args: ExecArguments, file: ProjectFile): ExecArguments {
+export function withDevelopmentDirectory(args: ExecArguments): ExecArguments {
   const directory = developmentDirectory(process.cwd());
+  if (args.explains) return { ...args, directory: args.directory ?? directory };
   try {
     makeDevelopmentDirectory(directory);
   } catch (cause) {
     throw new Error(`cannot create ${directory}: ${systemErrorText(cause)}`, { cause });
   }
   if (args.hasDir) return args;
-  const hasOther = file.servers.some(
-    ({ options }) => [...settingsFor(['dir'], options.config)].length > 0,
-  );
-  if (hasOther || args.parameters.includes('dir'))
-    tell('up does not use a dir that is set in a file. To choose one, pass --dir');
   args.config.override('dir', byteString(directory));
   return { ...args, hasDir: true, parameters: [...args.parameters, 'dir'] };
 }

@@ -6,7 +6,7 @@ import { makeFolders } from '../../persistence/disk.js';
 import { copyFiles } from '../../persistence/system-disk.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { realPath } from '../../redirect/address.js';
-import { ROUTES_VARIABLE, type Routes } from '../../redirect/routes.js';
+import { inheritedRoutes } from '../../redirect/routes.js';
 import { appendEvent, programsDirectory } from '../../redirect/run-directory.js';
 import { announceServer } from '../../redirect/started-servers.js';
 import { StartRefused } from '../../runtime/failures.js';
@@ -16,16 +16,12 @@ import { DATA_NAMES, filePath } from '../../server/config/file-path.js';
 import { bindAddress } from '../../server/network/bind-addresses.js';
 import type { Server } from '../../server/server.js';
 
-function inheritedRoutes(): Partial<Routes> {
-  return JSON.parse(process.env[ROUTES_VARIABLE] || '{}');
-}
-
 /** Lets requests pass the guard. @returns A function to call when the sockets are open. */
 export function announceToExec({
   context: { config },
   listener,
 }: Server): ((hasHttp?: boolean) => void) | undefined {
-  const { started } = inheritedRoutes();
+  const started = inheritedRoutes().rules?.started;
   if (started === undefined) return undefined;
   const list = announceServer(started);
   const { unixsocket } = config.values;
@@ -46,8 +42,8 @@ export function announceToExec({
  * @throws {StartRefused} When the files cannot be copied.
  */
 export function useRunDirectory({ context: { config, disk, log } }: Server): void {
-  const { isOfUp, run } = inheritedRoutes();
-  if (run === undefined || isOfUp || !isThere(programsDirectory(run))) return;
+  const { directory: run, isUp } = inheritedRoutes().run ?? {};
+  if (run === undefined || isUp || !isThere(programsDirectory(run))) return;
   const [dir, { clusterConfigFile, port, tlsPort, unixsocket }] = [
     config.path('dir'),
     config.values,
@@ -88,6 +84,6 @@ export function explainTakenPort({ context: { config } }: Server): void {
     else if (listening === undefined)
       remedies.push('pass --listen to exec, which then does not set its port variables');
     const text = `exec holds port ${port}${variables}, so the command cannot start a server there. ${remedies.join(', or ')}`;
-    appendEvent(run, { kind: 'warning', text });
+    appendEvent(run.directory, { kind: 'warning', text });
   }
 }

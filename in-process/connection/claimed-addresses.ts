@@ -1,87 +1,69 @@
 /**
- * Which server of this realm has which address. A server claims an address such as `cache.example:6379`, and sockets
- * that this process opens to it reach the server without the network. What happens to an address that no server has any
- * more is up to address-guard.ts.
+ * The rows that the servers of this realm have in the table of addresses. A server claims an address such as
+ * `cache.example:6379`, and sockets that this process opens to it reach the server without the network.
  */
 import type { Socket } from 'node:net';
-import { type Address, addressKey, hostKey, readAddress } from '../../redirect/address.js';
-import {
-  type AddressRouter,
-  addressGuard,
-  type ConnectListener,
-} from '../../redirect/address-guard.js';
+import { type Address, readAddress } from '../../redirect/address.js';
+import { addressGuard } from '../../redirect/address-guard.js';
+import { destinationOf, type Row, type RowKind } from '../../redirect/address-table.js';
 import { type LinkOptions, linkSocket } from '../../redirect/socket-link.js';
 import { EngineStream } from './engine-stream.js';
-import { type ClientRoute, follow, type LocalServer, type RouteTarget } from './route.js';
+import { type ClientRoute, follow, type LocalServer } from './route.js';
 import { testFile } from './test-file.js';
 
-interface Claim {
-  readonly address: Address;
-  /** A server; or the suite that has reserved the address for its server. */
-  readonly owner: object;
+/** A row of the kind `claim`, `port` or `vacated`. */
+export interface ServerRow extends Row {
   /** Where connections go; undefined if they are refused. */
-  destination(): RouteTarget | undefined;
-  /** Whether it only holds the place for the claim of a server that is not created yet, or is closed. */
+  readonly target: ClientRoute;
+  /** Whether its owner is a suite, which holds the place for a server that is not created yet, or is closed. */
   readonly isReservation?: boolean;
 }
 
-class Claims implements AddressRouter {
-  /** Of several claims of an address, the last one counts. */
-  private claims: Claim[] = [];
-  /** Owners whose tests have ended. A server that this process starts at one of their addresses takes precedence. */
-  readonly finished = new WeakSet<object>();
-  /** Servers that listen on a port, by `addressKey`. Sockets reach them through the network. */
-  readonly listening = new Map<string, LocalServer>();
-  /** Addresses whose server has closed or left them since the current test began, by `addressKey`. */
-  readonly vacated = new Set<string>();
+const { table } = addressGuard;
+/** The rows of this realm. Those of another test file do not count for its clients. */
+const ownRows = new WeakSet<Row>();
+/** Owners whose tests have ended. */
+export const finishedOwners = new WeakSet<object>();
 
-  /** @returns A function that ends the claim. The address stays guarded. */
-  add(claim: Claim): () => void {
-    this.claims.push(claim);
-    addressGuard.addRouter(this);
-    return () => this.delete((one) => one === claim);
-  }
+const forgetPorts = (): void => table.delete((row) => row.kind !== 'claim' && ownRows.has(row));
 
-  delete(isEnded: (claim: Claim) => boolean): void {
-    this.claims = this.claims.filter((claim) => !isEnded(claim));
-    if (this.claims.length === 0) addressGuard.deleteRouter(this);
-  }
-
-  /** Gives the claims of these owners precedence over all others. They keep their order among themselves. */
-  raise(owners: readonly object[]): void {
-    const rank = ({ owner }: Claim) => Number(owners.includes(owner));
-    this.claims.sort((a, b) => rank(a) - rank(b));
-  }
-
-  /** The claim that counts for an address. @param ignored - Owners whose claims do not count. */
-  find(address: Address, ignored: readonly object[] = []): Claim | undefined {
-    const isValid = ({ owner }: Claim) =>
-      !ignored.includes(owner) &&
-      !(this.finished.has(owner) && addressGuard.isListeningAt(address));
-    return this.allAt(address).findLast(isValid);
-  }
-
-  allAt(address: Address): Claim[] {
-    const key = addressKey(address);
-    return this.claims.filter((claim) => addressKey(claim.address) === key);
-  }
-
-  link(socket: Socket, address: Address, listener: ConnectListener): Socket | undefined {
-    if (!this.has(address)) return undefined;
-    return linkByRoute(socket, () => this.find(address)?.destination(), { address, listener });
-  }
-
-  has(address: Address): boolean {
-    return this.find(address) !== undefined;
-  }
-
-  hasHost(key: string): boolean {
-    return this.claims.some(({ address }) => hostKey(address.host) === key);
-  }
+/** @returns A function that deletes the row. */
+export function addRow(given: ServerRow): () => void {
+  const row: ServerRow = {
+    ...given,
+    get isFinished() {
+      return finishedOwners.has(given.owner ?? given);
+    },
+    link: (socket, call) => linkByRoute(socket, () => claimAt(call.address)?.target(), call),
+  };
+  ownRows.add(row);
+  if (row.kind !== 'claim') testFile.atEnd(forgetPorts);
+  return table.add(row);
 }
 
-/** One object for the realm, because code under test connects without knowing of a server. */
-export const claims = new Claims();
+/** Deletes the rows of a kind, or only those of one owner. */
+export function deleteRows(kind: RowKind, owner?: object): void {
+  table.delete(
+    (row) => row.kind === kind && ownRows.has(row) && (owner ?? row.owner) === row.owner,
+  );
+}
+
+/** The row that decides for a client of this realm. @param ignored - Owners whose claims do not count. */
+export function rowAt(
+  address: Address,
+  order: readonly RowKind[],
+  ignored: readonly unknown[] = [],
+): Row | undefined {
+  const counts = (row: Row): boolean =>
+    'target' in row
+      ? ownRows.has(row) && !(row.kind === 'claim' && ignored.includes(row.owner))
+      : true;
+  return destinationOf(addressGuard.rowsAt(address).filter(counts), order);
+}
+
+export function claimAt(address: Address, ignored: readonly unknown[] = []): ServerRow | undefined {
+  return rowAt(address, ['claim'], ignored) as ServerRow | undefined;
+}
 
 /** Connects a socket to the server of this process that the route leads to. */
 export function linkByRoute(
@@ -111,7 +93,7 @@ export function claimAddress(
   open?: () => Socket,
 ): () => void {
   addressGuard.protect(address);
-  return claims.add({ address, owner: server, destination: () => ({ server, open }) });
+  return addRow({ kind: 'claim', address, owner: server, target: () => ({ server, open }) });
 }
 
 /**
@@ -133,13 +115,13 @@ export function guardAddresses(options: unknown): Address[] {
 
 /** An explicit release: the address leads to the network again, unless another server still claims it. */
 export function leaveAddress(address: Address): void {
-  const others = claims.allAt(address);
-  if (others.every((claim) => claim.isReservation)) releaseAddress(address);
+  const isOfServer = (row: Row) => row.kind === 'claim' && !(row as ServerRow).isReservation;
+  if (!table.at(address).some(isOfServer)) releaseAddress(address);
 }
 
 /** Ends all claims of an address, and its guard. */
 export function releaseAddress(address: Address): void {
-  const all = claims.allAt(address);
-  claims.delete((claim) => all.includes(claim));
+  const all = table.at(address);
+  table.delete((row) => row.kind === 'claim' && all.includes(row));
   addressGuard.release(address);
 }

@@ -7,7 +7,7 @@
 import type net from 'node:net';
 import type * as Api from '../../api/index.js';
 import type { CutOptions, RouteOptions, ServerInNetwork } from '../../api/index.js';
-import type { Address } from '../../redirect/address.js';
+import { type Address, addressKey } from '../../redirect/address.js';
 import { connectError } from '../../redirect/connect-error.js';
 import {
   A_DURATION,
@@ -150,6 +150,11 @@ export class LocalNetwork implements Api.LocalNetwork {
       door.accept(accepted.pause() as unknown as net.Socket);
     });
     return socket;
+  }
+
+  /** What a server of this network has, or once had, at an address. */
+  formerDoorAt(address: Address): 'bus' | 'port' | undefined {
+    return this.members.map(({ known }) => known.get(addressKey(address))).findLast(Boolean);
   }
 
   noteSystemLink(socket: net.Socket): net.Socket {

@@ -33,6 +33,8 @@ export class NetworkMember {
   engine: Server | null = null;
   /** The `ValkeyServer`, which outlives its engines; null if it could not start. */
   server: object | null = null;
+  /** Where it has ever listened, by `addressKey`. */
+  readonly known = new Map<string, 'bus' | 'port'>();
   private readonly doors = new Set<Door>();
   /** By the receiving server. */
   private readonly routes = new Map<NetworkMember, NetworkRoute>();
@@ -44,13 +46,15 @@ export class NetworkMember {
   }
 
   open(door: Door): void {
-    if (this.doors.size === 0 && door.isSecure === false) {
-      const note = () => {
-        this.address = addressOf(door) ?? this.address;
-      };
-      if (door.server.listening) note();
-      else door.server.once('listening', note);
-    }
+    const isFirst = this.doors.size === 0 && door.isSecure === false;
+    const note = () => {
+      const address = addressOf(door);
+      if (address === null) return;
+      if (isFirst) this.address = address;
+      this.known.set(addressKey(address), door.isSecure === undefined ? 'bus' : 'port');
+    };
+    if (door.server.listening) note();
+    else door.server.once('listening', note);
     this.doors.add(door);
     door.server.once('close', () => this.doors.delete(door));
   }

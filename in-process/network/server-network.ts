@@ -5,7 +5,7 @@
 import { EventEmitter } from 'node:events';
 import net from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { addressKey } from '../../redirect/address.js';
+import { connectError } from '../../redirect/connect-error.js';
 import type { Replica } from '../../replication/replicas.js';
 import type { Endpoint } from '../../runtime/listen.js';
 import type { Network } from '../../server/context/network.js';
@@ -14,7 +14,7 @@ import { SocketTransport } from '../../server/network/socket-transport.js';
 import type { Server } from '../../server/server.js';
 import type { Handshake } from '../../server/tls/acceptor.js';
 import type { Tls } from '../../server/tls/tls.js';
-import { claims } from '../connection/claimed-addresses.js';
+import { rowAt } from '../connection/claimed-addresses.js';
 import { noEffect } from '../connection/engine-connection.js';
 import type { LocalNetwork } from './local-network.js';
 import type { NetworkMember } from './member.js';
@@ -71,7 +71,7 @@ export class ServerNetwork implements Network {
 
   connect(address: Endpoint, isSecure: boolean, opened: () => void): net.Socket {
     if (!this.local.carries(address, isSecure)) {
-      const refusal = isInProcess(address) ? undefined : this.refusalOfLink?.(address);
+      const refusal = isInProcess(address) ? undefined : this.refusalAt(address);
       if (refusal !== undefined) return new net.Socket().destroy(refusal);
       const socket = this.system.connect(address, isSecure, () => {
         this.hasReachedOut ||= !isInProcess(address);
@@ -81,6 +81,13 @@ export class ServerNetwork implements Network {
     }
     const socket = this.local.connect(this.member, address);
     return (socket as unknown as net.Socket).once('connect', opened);
+  }
+
+  /** A server that is down is no stranger. Whatever has the port of its bus, or its own port in a guarded run, is one. */
+  private refusalAt(address: Endpoint): Error | undefined {
+    const door = this.local.formerDoorAt(address);
+    const isDown = door === 'bus' || (door !== undefined && this.refusalOfLink !== undefined);
+    return isDown ? connectError('ECONNREFUSED', address) : this.refusalOfLink?.(address);
   }
 
   /** A server connects to each of its peers, except to its replicas. */
@@ -96,7 +103,7 @@ export class ServerNetwork implements Network {
 }
 
 function isInProcess(address: Endpoint): boolean {
-  return claims.listening.has(addressKey(address)) || claims.has(address);
+  return rowAt(address, ['claim', 'port']) !== undefined;
 }
 
 /** What `Network.listen` returns, without a socket of the system. */

@@ -6,6 +6,10 @@
  * works from the preload.
  */
 
+import util from 'node:util';
+
+const MAX_FRAMES = 200;
+
 /** One attempt of a test, for a reset. */
 export interface TestRun {
   /** Stands for the test in all suites around it. Only runners with concurrent suites have to tell. */
@@ -20,11 +24,20 @@ export interface TestRun {
 
 /** One call of `useServer` or `useCluster`, as testkit/suite.ts implements it. */
 export interface SuiteSteps {
+  /** The file that has declared it at its top level, if the runner has one top level for all files. */
+  sharedTopLevel: string | undefined;
   enter(): Promise<void>;
   startTest(test: TestRun): Promise<void>;
   endTest(test: TestRun): Promise<void>;
   leave(): void;
   end(): Promise<void>;
+}
+
+/** The file whose top level is being evaluated. */
+export function loadingFile(): string | undefined {
+  const names = util.getCallSites(MAX_FRAMES).map(({ scriptName }) => scriptName);
+  const end = names.findIndex((name) => name.startsWith('node:internal/modules'));
+  return names.slice(0, end < 0 ? undefined : end).findLast((name) => !name.startsWith('node:'));
 }
 
 export interface Hooks {

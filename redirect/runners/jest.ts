@@ -200,7 +200,7 @@ export function addJestHooks(suite: SuiteSteps, hooks: Hooks, state: CircusState
   const wrapped = new WeakSet<Entry>();
   let current: TestRun | null = null;
   hooks.beforeEach(() => {
-    current = { group: state.currentlyRunningTest?.parent, isOver: () => true };
+    current = { group: groupOf(state.currentlyRunningTest), isOver: () => true };
     return suite.startTest(current);
   });
   hooks.afterEach?.(async () => {
@@ -235,13 +235,17 @@ export function addJestHooks(suite: SuiteSteps, hooks: Hooks, state: CircusState
   if (block.parent !== undefined) hooks.afterAll(end);
 }
 
+/** A retry is a group of its own, because its block may have run its `beforeAll` hooks again. */
+const groupOf = (test: Entry | null | undefined): unknown =>
+  (test?.invocations ?? 0) > 1 ? Symbol() : test?.parent;
+
 /** jest runs no `beforeEach` for a concurrent test, and jest 29 runs it alongside the other tests of the file. */
 function wrap(entry: Entry, suite: SuiteSteps): void {
-  const { fn, parent } = entry;
+  const { fn } = entry;
   // Such a test takes a callback, which jest would not pass to the wrapper.
   if (fn === undefined || fn.length > 0) return;
   entry.fn = async () => {
-    const test = { id: entry, group: parent, hasNoHooks: true, isOver: () => false };
+    const test = { id: entry, group: groupOf(entry), hasNoHooks: true, isOver: () => false };
     try {
       await suite.startTest(test);
       await fn();

@@ -3,7 +3,13 @@
  * `afterEach` outward. A retry is a new test, and a hook that fails counts as a failure of its own.
  */
 import { ReplacedMethod } from '../replaced-method.js';
-import type { Hooks, SuiteSteps, TestListener, TestRun } from './boundaries.js';
+import {
+  type Hooks,
+  loadingFile,
+  type SuiteSteps,
+  type TestListener,
+  type TestRun,
+} from './boundaries.js';
 
 /** A test or a hook. */
 interface Runnable {
@@ -69,6 +75,7 @@ export function addMochaHooks(
   hooks: Hooks,
   entered: (context: MochaContext) => void,
 ): void {
+  const file = loadingFile();
   let current: TestRun | null = null;
   let started: Promise<void> | undefined;
   /** Other runners have mocha's globals, but not its objects. */
@@ -78,6 +85,7 @@ export function addMochaHooks(
     if (isImitation) return suite.enter();
     entered(this);
     const block = this.test.parent;
+    if (block.parent === undefined) suite.sharedTopLevel = file;
     let root = block;
     while (root.parent !== undefined) root = root.parent;
     // While the block runs, these two surround all other hooks.

@@ -62,7 +62,7 @@ export class TestWatcher implements FollowedTests {
 
   get worker(): string | undefined {
     if (this.isRunnerFound || this.hasSeenTest) return OWN_ID;
-    return this.routes()?.reportedWorker ?? (workerId(process.env) === '' ? undefined : OWN_ID);
+    return this.routes()?.report?.worker ?? (workerId(process.env) === '' ? undefined : OWN_ID);
   }
 
   addRealm(realm: object, reporter: () => TestReporter): void {
@@ -122,7 +122,7 @@ export class TestWatcher implements FollowedTests {
     const attempts = new WeakMap<object, Attempt>();
     const reporters = (): TestReporter[] => {
       const own = this.inProcess.get(realm)?.();
-      return [...(own ? [own] : []), ...(this.routes()?.reportsTests ? [this.ofExec] : [])];
+      return [...(own ? [own] : []), ...(this.routes()?.report ? [this.ofExec] : [])];
     };
     const attemptOf = (test: object, startMs = listener.idleSinceMs): Attempt => {
       if (!attempts.has(test)) attempts.set(test, new Attempt(++this.attemptCount, startMs));
@@ -140,7 +140,8 @@ export class TestWatcher implements FollowedTests {
       end: (test: object, verdict?: Verdict) => {
         if (verdict !== undefined && !attemptOf(test).isCaptured) listener.fail(test);
         attempts.get(test)?.finish(verdict);
-        if (verdict !== undefined) appendEvent(this.routes()?.run, { kind: 'test-failed' });
+        if (verdict !== undefined)
+          appendEvent(this.routes()?.run?.directory, { kind: 'test-failed' });
         listener.idleSinceMs = elapsedNow();
       },
       safely: (work: () => void) => this.safely(work),
@@ -159,7 +160,7 @@ export class TestWatcher implements FollowedTests {
   private giveUp(reason: string): void {
     if (this.hasGivenUp) return;
     this.hasGivenUp = true;
-    const instead = this.routes()?.reportsTests
+    const instead = this.routes()?.report
       ? 'exec reports the whole run, but not its in-process servers'
       : 'call server.report() yourself';
     process.stderr.write(`valkey-ts: cannot follow this test runner (${reason}): ${instead}\n`);

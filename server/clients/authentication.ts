@@ -22,6 +22,8 @@ export interface AuthenticationParts {
 export class Authentication {
   /** The logins that every connection accepts besides those of the users. `valkey-ts exec` sets them. */
   logins: readonly UrlLogin[] = [];
+  /** Set if the server has started with a password or users. It then accepts no other login. */
+  hasOwnLogins = false;
   /** Called for each failed login. */
   onRejected: (client: Client) => void = () => {};
   private readonly config: Config;
@@ -69,7 +71,8 @@ export class Authentication {
   /** The user that the logins of a test's environment describe; undefined if they have none of this name. */
   userOfUrl({ transport }: Client, name: string, isRequired = false): User | undefined {
     const logins = transport?.logins ?? this.logins;
-    if (logins.length === 0) return undefined;
+    const hasPassword = () => this.parts.acl.users.get(name)?.needsNoPassword === false;
+    if (logins.length === 0 || this.hasOwnLogins || hasPassword()) return undefined;
     const rules =
       logins === 'any'
         ? ['nopass']

@@ -38,6 +38,11 @@ export function loadUsers(server: Server, { directives, users }: PlannedUsers): 
   }
   for (const [name, rules] of Object.entries(users)) setUser(server, name, rules);
   putDeclared(server, declared);
+  server.authentication.hasOwnLogins =
+    !server.authentication.needsNoPassword ||
+    acl.file.isSet ||
+    !declared.isEmpty ||
+    Object.keys(users).length > 0;
 }
 
 /** As in a file, `default` has only what its rules give it. Without a rule on passwords, `requirepass` stays in force. */

@@ -61,7 +61,7 @@ class NodeConnector extends AbstractConnector {
       return new EngineSocket({ host, port }, found.route, found.ready) as unknown as Stream;
     }
     const { outside } = addressGuard;
-    if (outside !== null && !outside.leadsToTestServer({ host, port })) {
+    if (outside && !addressGuard.find({ host, port }).row && !outside.isOwn({ host, port })) {
       const message = `refused a connection to ${formatAddress({ host, port })}: the drop-in's Cluster has no test cluster. Call useCluster(), or import the client itself to reach a real one`;
       const refuse = () => {
         throw outside.refusal({ host, port }, message);

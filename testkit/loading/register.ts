@@ -1,171 +1,224 @@
 /** `valkey-ts/register`, the preset. It loads the library at the first connection to an address that it serves. */
 
-import type { Socket } from 'node:net';
 import { A_CLOCK_NAME } from '../../in-process/data-options.js';
 import type { ValkeyServer } from '../../in-process/index.js';
 import type { UrlLogin } from '../../protocol/connection.js';
-import { type Address, addressKey, formatAddress, isHttpUrl } from '../../redirect/address.js';
-import type {
-  GuardedProject,
-  Outside,
-  Preset,
-  PresetService,
-} from '../../redirect/address-guard.js';
-import { howToStop, isLocal, mayBeTaken } from '../../redirect/local-servers.js';
-import { workerId } from '../../redirect/routes.js';
-import { keysOfSameServer } from '../../redirect/routing.js';
+import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
+import type { Outside, Preset, PresetService } from '../../redirect/address-guard.js';
+import type { Row } from '../../redirect/address-table.js';
+import { isLocal, mayBeTaken } from '../../redirect/local-servers.js';
+import { type Routes, type ServedAddress, type ServerId, workerId } from '../../redirect/routes.js';
 import { afterNodeTests } from '../../redirect/runners/node-test.js';
 import {
   addressesIn,
   DEFAULT_ADDRESS,
+  type Env,
   invalidVariable,
   isUsualVariable,
   type NamedAddress,
   optionalLogins,
 } from '../../redirect/variables.js';
 import { EMULATE_VALUES } from '../../server/config/parameters/emulate.js';
-import { namedIn, pointVariables } from '../project/point-variables.js';
-import { addressesOf, findProjectFile } from '../project/project-file.js';
+import { planAddresses } from '../project/address-plan.js';
+import { derivedNames } from '../project/file-variables.js';
+import { namedIn, pointVariables, realIn, unsetIn } from '../project/point-variables.js';
+import { findProjectFile, NO_FILE, type ProjectFile } from '../project/project-file.js';
 import { watchFileEnd } from './file-end.js';
 import { isLibraryLoaded, library } from './library.js';
 import { IS_MAIN_REALM } from './main-realm.js';
+import type { Project } from './project.js';
 
 type GuardModule = typeof import('./guard.js');
 type PresetModule = typeof import('../preset.js');
 
 const { addressGuard, mochaHooks: ofPreload } = require('./guard.cjs') as GuardModule;
 const outside = addressGuard.outside as Outside;
-const project = outside.project as GuardedProject;
+const project = outside.project as Project;
 const loaded = () => library()['testkit/preset.ts'] as PresetModule;
+
+/** A served address. One that is fixed keeps its server when the variables change. */
+interface Served extends ServedAddress {
+  readonly isFixed?: boolean;
+  /** Under `exec`: the address in the file, or in a variable, that a port of `exec` stands for. */
+  readonly standsFor?: Address;
+}
 
 class EnvironmentPreset implements Preset {
   readonly file = findProjectFile(process.cwd(), { ...project.preferred, ...process.env });
   isDormant = isChildOfTest();
-  haveTestsEnded = false;
-  /** The served addresses and the positions of their servers in the file, by `addressKey`. */
-  private readonly servers = new Map<string, Omit<PresetService, 'logins'>>();
-  /** The logins in the variables that name each address, by `addressKey`. */
-  private readonly logins = new Map<string, UrlLogin[]>();
-  private readonly seen = new Set<string>();
-  /** The environment at the last `update`, and all logins in it and in the `.env` files. */
+  isUndecided = false;
+  /** By `addressKey`. Each has had a row in the table of addresses, which a test may have released since. */
+  private readonly served = new Map<string, Served>();
+  /** All logins that the variables have had, as JSON, and the address at which each is required. */
+  private readonly logins = new Map<string, { readonly login: UrlLogin; readonly key?: string }>();
+  private hasConnected = false;
+  /** The environment and the routes at the last `update`. */
   private envText = '';
-  private optionalLogins: readonly UrlLogin[] = [];
+  private routes: Routes | null = null;
 
   /** @throws {Error} When a URL in the environment or a server of the file is invalid. */
   start(): void {
     const { file } = this;
-    const servers = file?.servers ?? [];
-    const [first] = servers;
-    for (const [i, described] of servers.entries()) {
-      for (const address of [...addressesOf(described), ...(described.implied ?? [])])
-        this.serve(address, i);
+    const invalid = addressesIn(process.env).filter(
+      ({ address, name }) => !file && !this.isDormant && !address && isUsualVariable(name),
+    );
+    for (const named of invalid) {
+      if (named.url !== undefined) throw invalidVariable(named);
+      process.emitWarning(invalidVariable(named));
     }
-    if (first === undefined) this.serve(DEFAULT_ADDRESS, 0);
-    const sources = [project.preferred, process.env];
-    const named = file ? namedIn(sources, file) : addressesIn(project.preferred);
-    // A file decides by itself whether the usual variables stand for its first server.
-    for (const one of named)
-      if (!file || !isUsualVariable(one.name) || isHttpUrl(one.url)) this.serveNamed(one);
+    this.serveNamed({ ...project.preferred, ...process.env });
     if (this.isDormant) return;
-    this.update(true);
+    this.update();
     if (process.versions.bun && file?.listen !== false && !outside.routes)
       this.rejectOtherServers();
-    if (file === null || first === undefined) return;
-    for (const [name, value] of Object.entries(project.variables(false)))
-      process.env[name] ??= value;
-    pointVariables(process.env, file, project.preferred, {
-      first: first.addresses[0] as Address,
-      served: (address) => this.serviceAt(address) && address,
-      isOwn: (address) => outside.isOwn(address),
-      isContainer: (address) => outside.isContainer(address),
-      listens: Boolean(file.listen || outside.routes?.listening),
-      password: String(first.options.config?.requirepass ?? ''),
-    });
+    if (file === null) return;
+    this.pointUsualVariables(file);
     // Only the engine finds a mistake in these options, and a child process must learn the ports of a cluster.
-    for (const [i, { isCluster, options, sentinel }] of servers.entries()) {
+    for (const [i, { isCluster, options, sentinel }] of file.servers.entries()) {
       if (isCluster || sentinel || options.config || options.data || options.users)
         loaded().startDescribed(i);
     }
   }
 
-  /** Bun's children, workers and native sockets are not redirected. */
-  private rejectOtherServers(): void {
-    const isTaken = ({ address }: Omit<PresetService, 'logins'>): boolean =>
-      isLocal(address) && !outside.isOwn(address) && mayBeTaken(address);
-    const address = [...this.servers.values()].find(isTaken)?.address;
-    if (address === undefined) return;
-    throw new Error(
-      `valkey-ts: another process listens at ${formatAddress(address)}, and tests under Bun could change its data.\n${howToStop(address)}\n  Or, if the tests start no process or worker that connects, put this into valkey-ts.config.json:\n    { "listen": false }`,
-    );
-  }
-
-  /** The variables are read at each connection, because an application may set them later, for example with dotenv. */
-  update(isStartup = false): void {
-    const envText = JSON.stringify(process.env);
-    if (envText === this.envText) return;
-    this.envText = envText;
-    this.optionalLogins = [process.env, project.preferred].flatMap(optionalLogins);
-    if (this.file !== null) return;
-    for (const named of addressesIn(process.env)) {
-      const { address, logins, name, url } = named;
-      const id = JSON.stringify(named);
-      if (this.seen.has(id)) continue;
-      this.seen.add(id);
-      if (address !== undefined) {
-        const key = addressKey(address);
-        this.serveNamed(named);
-        // Clients may use the same address without another variable's login.
-        if (isUsualVariable(name))
-          this.logins.set(key, [...(this.logins.get(key) ?? []), ...logins]);
-      } else if (isUsualVariable(name)) {
-        if (isStartup && url !== undefined) throw invalidVariable(named);
-        process.emitWarning(invalidVariable(named));
-      }
+  /** All other variables name addresses that are served. Under `exec`, these do too. */
+  private pointUsualVariables(file: ProjectFile): void {
+    const { env } = process;
+    const { disputed } = outside.routes?.variables ?? project.variablesAt(process.cwd());
+    const unset = unsetIn([project.preferred], file, disputed);
+    const before = { ...env };
+    for (const [name, value] of Object.entries(project.preferred))
+      if (isUsualVariable(name) && !unset.includes(name)) env[name] ??= value as string;
+    pointVariables(env, file, unset, {
+      first: [...this.served.values()].find(({ server }) => server === 0) as Address,
+      served: (address) => (this.served.has(addressKey(address)) ? address : undefined),
+      isOwn: (address) => outside.isOwn(address),
+      isContainer: (address) => outside.isContainer(address),
+      listens: Boolean(file.listen || outside.routes?.listening),
+      password: String(file.servers[0]?.options.config?.requirepass ?? ''),
+    });
+    if (Object.keys(env).some((name) => env[name] !== before[name])) {
+      const { values } = project.variablesAt(process.cwd());
+      for (const name of derivedNames(project.files, env))
+        if (values[name]) env[name] ??= values[name];
     }
   }
 
-  /** A test may put the address of a server that it has started into a variable of its own. */
-  private serveNamed({ address, name, url }: NamedAddress): void {
-    if (address === undefined || this.servers.has(addressKey(address))) return;
-    const isOwn = (isHttpUrl(url) || !isUsualVariable(name)) && outside.isOwn(address);
-    const isOfExec = !isHttpUrl(url) && this.file !== null && this.keyOf(address) !== undefined;
-    if (!isOwn && !isOfExec) this.serve(address, 0, isHttpUrl(url));
+  /** Bun's children, workers and native sockets are not redirected. */
+  private rejectOtherServers(): void {
+    const isTaken = (one: Address): boolean =>
+      isLocal(one) && !outside.isOwn(one) && mayBeTaken(one);
+    const address = [...this.served.values()].find(isTaken);
+    if (address === undefined) return;
+    throw new Error(
+      `valkey-ts: another process listens at ${formatAddress(address)}, and tests under Bun could change its data.\n  If the tests start no process or worker that connects, put this into valkey-ts.config.json:\n    { "listen": false }\n  Otherwise, stop that process.`,
+    );
+  }
+
+  /** An application may set its variables late, for example with dotenv. With a file, only the `.env` files can add a server. */
+  update(more?: Env): void {
+    const envText = JSON.stringify(process.env);
+    if (envText === this.envText && more === undefined && outside.routes === this.routes) return;
+    this.envText = envText;
+    const env = { ...more, ...project.preferred, ...process.env };
+    for (const login of [env, project.preferred].flatMap(optionalLogins))
+      this.logins.set(JSON.stringify(login), { login });
+    // Clients may use the same address without the login of a variable that is not a usual one.
+    for (const { address, logins, name } of this.file ? [] : addressesIn(process.env)) {
+      const key = address && isUsualVariable(name) && addressKey(address);
+      if (key)
+        for (const login of logins) this.logins.set(JSON.stringify([login, key]), { login, key });
+    }
+    let inFiles: string[] | undefined;
+    this.serveNamed(env, ({ address }) => {
+      if (this.file === null || !address || this.served.has(addressKey(address))) return true;
+      inFiles ??= namedIn([...project.files.files().values()], this.file).flatMap((one) =>
+        one.address ? addressKey(one.address) : [],
+      );
+      return inFiles.includes(addressKey(address));
+    });
+  }
+
+  private serveNamed(env: Env, counts = (_: NamedAddress): boolean => true): void {
+    const file = this.file ?? NO_FILE;
+    // A test may put the address of a server that it has started into a variable of its own.
+    const isOwn = ({ address, name, url = '' }: NamedAddress): boolean =>
+      address !== undefined &&
+      (outside.isContainer(address) ||
+        ((!isUsualVariable(name) || /^http/i.test(url)) && outside.isOwn(address)));
+    const agreed = namedIn([env], file).filter((one) => !isOwn(one) && counts(one));
+    const planned = planAddresses(file, { agreed, real: realIn(env, file) });
+    for (const one of planned) if (one.source === 'file') this.serve(one);
+    if (outside.routes !== this.routes) this.serveRoutes(outside.routes as Routes);
+    for (const one of planned) this.serve(one);
+  }
+
+  /** The preset replaces the servers of `valkey-ts exec`, so each address that leads to one of those stands for it. */
+  private serveRoutes(routes: Routes): void {
+    this.routes = routes;
+    for (const { server, source = 'default', to, ...address } of routes.ports) {
+      const same = routes.ports.filter((one) => one.to === to);
+      const known = same.map((one) => this.served.get(addressKey(one))).find(Boolean);
+      // Unless both have an address, the file of `exec` is another one.
+      const own =
+        known?.server ?? (server === 0 || typeof server === 'string' ? server : undefined);
+      if (own !== undefined && server !== undefined)
+        this.serve({
+          ...address,
+          server: own,
+          source,
+          isFixed: true,
+          ...(known && { standsFor: known.standsFor ?? known }),
+        });
+    }
+  }
+
+  private serve(one: Served): void {
+    const [key, address] = [addressKey(one), { host: one.host, port: one.port }];
+    const known = this.served.get(key);
+    if (known !== undefined && (known.isFixed || this.file !== null)) return;
+    this.served.set(key, one);
+    if (known !== undefined) return;
+    if (!this.isDormant) addressGuard.protect(address);
+    const link: Row['link'] = (socket, call) => loaded().linkToPreset(socket, call);
+    addressGuard.table.add({ kind: 'preset', address, owner: this, link });
   }
 
   servesRest(): boolean {
     this.update();
-    return [...this.servers.values()].some(({ isRest }) => isRest);
+    return [...this.served.values()].some(({ isRest }) => isRest);
   }
 
-  private serve(address: Address, index: number, isRest = false): void {
-    if (outside.isContainer(address)) return;
-    this.servers.set(addressKey(address), { address, index, isRest });
-    if (!this.isDormant) addressGuard.protect(address);
+  serviceAt(address: Address): PresetService {
+    const key = addressKey(address);
+    if (!this.hasConnected) this.chooseFirst((this.served.get(key) as Served).server);
+    const served = { ...(this.served.get(key) as Served), isFixed: true };
+    this.served.set(key, served);
+    const logins = [...this.logins.values()].filter((one) => (one.key ?? key) === key);
+    const { isRest = false, server, standsFor = address } = served;
+    return { address: standsFor, isRest, logins: logins.map(({ login }) => login), server };
   }
 
-  serviceAt(address: Address): PresetService | undefined {
-    const key = this.keyOf(address);
-    if (key === undefined) return undefined;
-    const isUsual = this.file === null && this.servers.has(addressKey(address));
-    const logins = [...((isUsual && this.logins.get(key)) || []), ...this.optionalLogins];
-    return { address, index: 0, ...this.servers.get(key), logins };
-  }
-
-  /** The preset replaces the servers of `valkey-ts exec`, so all addresses that lead to one of those stand for it. */
-  private keyOf(address: Address): string | undefined {
-    if (this.servers.has(addressKey(address))) return addressKey(address);
-    const same = keysOfSameServer(outside.routes?.ports ?? [], address);
-    if (this.file === null && same.length > 0) return addressKey(DEFAULT_ADDRESS);
-    return same.find((key) => this.servers.has(key));
+  /** If nothing names the first server, which a test controls, it is the one that the test uses. */
+  private chooseFirst(used: ServerId): void {
+    const all = [...this.served];
+    this.hasConnected = true;
+    this.isUndecided =
+      all.every(
+        ([, { isRest, server, source }]) => server !== 0 || isRest || source === 'default',
+      ) && !addressGuard.table.rows.some(({ kind }) => kind === 'claim');
+    const first = this.file?.servers[0];
+    if (!this.isUndecided || typeof used === 'number' || first?.isCluster || first?.sentinel)
+      return;
+    for (const [key, one] of all) {
+      const server =
+        one.server === used ? 0 : one.server === 0 ? addressKey(DEFAULT_ADDRESS) : one.server;
+      this.served.set(key, { ...one, server, isFixed: true });
+    }
   }
 
   isLauncher(): boolean {
     const isForAll = process.env.NODE_OPTIONS?.includes('valkey-ts/register') === true;
     return isForAll && !isLibraryLoaded() && workerId(process.env) === '';
-  }
-
-  link(socket: Socket, address: Address, listener: (() => void) | undefined): Socket {
-    return loaded().linkToPreset(socket, address, listener);
   }
 }
 
@@ -176,7 +229,7 @@ function isChildOfTest(): boolean {
 }
 
 function afterTests(): void {
-  if (addressGuard.preset !== null) addressGuard.preset.haveTestsEnded = true;
+  addressGuard.haveTestsEnded = true;
   if (isLibraryLoaded()) loaded().releaseProcess();
 }
 

@@ -1,112 +1,101 @@
-/** The `.env` files of a project. A test may load any of them, so their servers count like those in the environment. */
-import { accessSync, constants, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+/** The `.env` files of a project that belong to the mode of a run. A program may load any of them. */
+import { accessSync, constants } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
 import { directoriesOf, envFilesIn } from '../../persistence/project/env-paths.js';
 import { type OutsideValue, readEnvFile } from '../../persistence/project/env-syntax.js';
-import { isFile, MAX_BYTES, resetTextCount } from '../../persistence/project/small-files.js';
-import { type Address, isHttpUrl } from '../../redirect/address.js';
-import { isLocal } from '../../redirect/local-servers.js';
-import {
-  addressesIn,
-  type Env,
-  isAllowedVariable,
-  type NamedAddress,
-  namesOf,
-} from '../../redirect/variables.js';
+import { isFile, resetTextCount } from '../../persistence/project/small-files.js';
+import type { Env } from '../../redirect/variables.js';
 import { orElse } from '../../runtime/probes.js';
 
-/** The files that tests usually load. Later ones win. */
-const PREFERRED = [
-  '.env',
-  '.env.local',
-  'test.env',
-  '.env.testing',
-  '.env.test',
-  '.env.test.local',
-];
+export type RunMode = 'test' | 'development';
+
+/** The words for each mode, in names of files and directories. Of their files, later ones win. */
+const WORDS: Readonly<Record<RunMode, readonly string[]>> = {
+  test: ['e2e', 'integration', 'ci', 'tests', 'testing', 'test'],
+  development: ['dev', 'development'],
+};
+/** Directories whose files are for neither mode. */
+const ELSEWHERE = ['deploy', 'docker', 'examples', 'fixtures', 'prod', 'production', 'staging'];
+
+/** Later ones win. */
+function namesFor(mode: RunMode): string[] {
+  const own = WORDS[mode].flatMap((word) => [`${word}.env`, `.env.${word}`, `.env.${word}.local`]);
+  return ['.flaskenv', '.env', '.env.local', ...own];
+}
 
 export class EnvFiles {
-  /** The variables of the usual files, from the root of the project down to the working directory. */
+  /** The variables of the files from the root of the project down to the working directory. The nearest ones win. */
   readonly preferred: Env;
-  private readonly directories: readonly string[];
-  private others: readonly Env[] | undefined;
+  readonly cwd: string;
+  private readonly mode: RunMode;
+  private readonly env: Env;
+  private readonly paths: readonly string[];
+  private below: ReadonlyMap<string, readonly string[]> | undefined;
 
-  /** @throws {Error} When a file is too large. */
-  constructor(cwd: string) {
-    this.directories = directoriesOf(cwd);
-    this.preferred = variablesOf(
-      PREFERRED.flatMap((name) => this.directories.map((one) => join(one, name))),
-    );
+  /** @param env - Takes priority in references. @throws {Error} When a file is too large. */
+  constructor(cwd: string, mode: RunMode = 'test', env: Env = process.env) {
+    this.cwd = cwd;
+    this.mode = mode;
+    this.env = env;
+    this.paths = directoriesOf(cwd).flatMap((one) => this.filesIn(one));
+    this.preferred = this.read(this.paths, {});
   }
 
-  /** `preferred`, and then each file of those directories and of the subdirectories by itself. */
-  get all(): readonly Env[] {
-    if (this.others === undefined) {
-      const rank = (path: string): number =>
-        Number(!/[\\/.]test(s|ing)?\b[^\\/]*([\\/][^\\/]*)?$/.test(path));
-      this.others = envFilesIn(this.directories)
-        .sort((a, b) => rank(a) - rank(b))
-        .filter((path) => basename(path).startsWith('.') || isSmall(path))
-        .map((path) => variablesOf([path], this.preferred));
+  /** `preferred`, and then the own variables of each subdirectory, by its path. */
+  packages(): Map<string, Env> {
+    const below = [...this.subdirectories].map(
+      ([path, files]) => [path, this.read(files)] as const,
+    );
+    return new Map([[this.cwd, this.preferred], ...below]);
+  }
+
+  /** The variables of each file, by its path. Within a package, the file that wins comes first. */
+  files(): Map<string, Env> {
+    const paths = [this.paths, ...this.subdirectories.values()].flatMap((all) => all.toReversed());
+    return new Map(paths.map((path) => [path, this.read([path])]));
+  }
+
+  /** The same files, as a program with another environment would read them. */
+  withEnvironment(env: Env): EnvFiles {
+    return Object.assign(new EnvFiles(this.cwd, this.mode, env), { below: this.subdirectories });
+  }
+
+  private get subdirectories(): ReadonlyMap<string, readonly string[]> {
+    if (this.below !== undefined) return this.below;
+    const [names, other] = [
+      namesFor(this.mode),
+      this.mode === 'test' ? 'development' : 'test',
+    ] as const;
+    const isOfMode = (path: string): boolean =>
+      !relative(this.cwd, path)
+        .split(sep)
+        .some((name) => ELSEWHERE.includes(name) || WORDS[other].includes(name));
+    const found = envFilesIn([this.cwd]).filter((path) => names.includes(basename(path)));
+    const directories = found.map(dirname).filter((one) => one !== this.cwd && isOfMode(one));
+    this.below = new Map([...new Set(directories)].sort().map((one) => [one, this.filesIn(one)]));
+    return this.below;
+  }
+
+  private filesIn(directory: string): string[] {
+    const isReadable = (path: string): boolean =>
+      orElse(false, () => isFile(path) && accessSync(path, constants.R_OK) === undefined);
+    return namesFor(this.mode)
+      .map((name) => join(directory, name))
+      .filter(isReadable);
+  }
+
+  /** @param outer - For references to variables that neither the environment nor these files have. */
+  private read(paths: readonly string[], outer: Env = this.preferred): Env {
+    const variables = new Map<string, OutsideValue>();
+    const lookUp = (name: string) =>
+      this.env[name] ?? (variables.has(name) ? undefined : outer[name]);
+    for (const path of paths) {
+      resetTextCount();
+      readEnvFile(path, variables, lookUp);
     }
-    return [this.preferred, ...this.others];
-  }
-}
-
-/**
- * The variables of the files that name a server, for a program that would otherwise load them itself. Those that `allow`
- * lists are left to it.
- *
- * @param sources - `EnvFiles.all`, or its first elements.
- * @param isChecked - Whether no other server has a local address. Packages that disagree on one then keep their values.
- */
-export function serverVariables(
-  sources: readonly Env[],
-  allow: readonly string[],
-  isServer?: (address: Address) => boolean,
-  isChecked = false,
-): Env {
-  const [preferred = {}] = sources;
-  const found = sources.flatMap((source) =>
-    addressesIn(source, isServer).map((named) => ({ named, source })),
-  );
-  const isDisputed = ({ name }: NamedAddress): boolean => {
-    const own = found.filter(({ named }) => named.name === name);
-    const isHarmless = own.every(
-      ({ named: { address, url } }) => address && isLocal(address) && !isHttpUrl(url),
+    // dotenv also takes backticks for quotes.
+    return Object.fromEntries(
+      [...variables].map(([name, { value }]) => [name, value.replace(/^`(.*)`$/, '$1')]),
     );
-    return (
-      isHarmless && !(name in preferred) && new Set(own.map(({ source }) => source[name])).size > 1
-    );
-  };
-  const variables: Env = {};
-  for (const { named, source } of found.filter((one) => !(isChecked && isDisputed(one.named)))) {
-    for (const name of namesOf(named)) {
-      const value = preferred[name] ?? source[name];
-      if (value !== undefined) variables[name] ??= value;
-    }
   }
-  for (const named of addressesIn(variables, isServer))
-    if (isAllowedVariable(named, allow)) for (const name of namesOf(named)) delete variables[name];
-  return variables;
 }
-
-/** @param outer - For references to variables that neither the environment nor the files have. */
-function variablesOf(paths: readonly string[], outer: Env = {}): Env {
-  const variables = new Map<string, OutsideValue>();
-  const lookUp = (name: string) =>
-    process.env[name] ?? (variables.has(name) ? undefined : outer[name]);
-  for (const path of paths.filter(isReadable)) {
-    resetTextCount();
-    readEnvFile(path, variables, lookUp);
-  }
-  // dotenv also takes backticks for quotes.
-  return Object.fromEntries(
-    [...variables].map(([name, { value }]) => [name, value.replace(/^`(.*)`$/, '$1')]),
-  );
-}
-
-/** Some binary formats end with `.env` too. */
-const isSmall = (path: string): boolean => orElse(false, () => statSync(path).size <= MAX_BYTES);
-const isReadable = (path: string): boolean =>
-  orElse(false, () => isFile(path) && accessSync(path, constants.R_OK) === undefined);

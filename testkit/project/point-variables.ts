@@ -8,15 +8,14 @@ import {
   isUsualVariable,
   type NamedAddress,
   namesOf,
+  validAddress,
 } from '../../redirect/variables.js';
 import { addressesOf, type ProjectFile } from './project-file.js';
 
 export interface Places {
   /** Where the first server is. */
   readonly first: Address;
-  /** Where its REST API is; undefined to leave REST URLs as they are. */
-  readonly rest?: Address | undefined;
-  /** Where the server is that has this address; undefined if none does. */
+  /** Where the server, or its REST API, is that has this address; undefined if none does. */
   served(address: Address): Address | undefined;
   /** Whether a test server has the address without redirection, as its `tls-port` or `http-port`. */
   isOwn(address: Address): boolean;
@@ -51,9 +50,31 @@ export function namedIn(sources: readonly Env[], file: ProjectFile): NamedAddres
   return sources.flatMap((source) => addressesIn(source, isListed)).filter((one) => !isReal(one));
 }
 
-/** @param fromFiles - All variables of the `.env` files. None that is meant to be real gets hidden. */
-export function pointVariables(env: Env, file: ProjectFile, fromFiles: Env, places: Places): void {
-  const { first, isOwn, listens, password, rest, served } = places;
+/** The addresses that are to stay real, because `allow` lists them or their variables. */
+export function realIn(env: Env, file: ProjectFile): Address[] {
+  const named = addressesIn(env).filter(isRealIn(file));
+  const listed = file.allow.map(validAddress);
+  return [...named.map(({ address }) => address), ...listed].filter((one) => one !== undefined);
+}
+
+/** The usual variables that a run must not add, because packages disagree on them, or they are to stay real. */
+export function unsetIn(
+  sources: readonly Env[],
+  file: ProjectFile,
+  disputed: readonly string[],
+): string[] {
+  const real = sources.flatMap((source) => addressesIn(source)).filter(isRealIn(file));
+  return [...disputed, ...real.flatMap(namesOf)];
+}
+
+/** @param unset - See `unsetIn`. */
+export function pointVariables(
+  env: Env,
+  file: ProjectFile,
+  unset: readonly string[],
+  places: Places,
+): void {
+  const { first, isOwn, listens, password, served } = places;
   const isReal = isRealIn(file);
   repoint(env, {
     isServer: isListedIn(file),
@@ -63,16 +84,11 @@ export function pointVariables(env: Env, file: ProjectFile, fromFiles: Env, plac
       const { address, name, url } = named;
       if (address && places.isContainer?.(address)) return undefined;
       if (address && isOwn(address) && (isHttpUrl(url) || !isUsualVariable(name))) return undefined;
-      if (isHttpUrl(url)) return rest;
       const to = (address && served(address)) ?? first;
-      return to === address && (listens || !isUsualVariable(name)) ? undefined : to;
+      return to === address && (listens || !isUsualVariable(name) || isHttpUrl(url))
+        ? undefined
+        : to;
     },
   });
-  if (listens && file.servers[0]?.implied === undefined) return;
-  const real = addressesIn(fromFiles)
-    .filter(isReal)
-    .flatMap(namesOf)
-    .filter((name) => env[name] === undefined);
-  addUsualVariables(env, first, isReal, password);
-  for (const name of real) delete env[name];
+  if (!listens || file.defaults) addUsualVariables(env, first, { isReal, password, unset });
 }

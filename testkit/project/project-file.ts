@@ -9,13 +9,12 @@ import { readTextFile } from '../../persistence/text-file.js';
 import {
   type Address,
   addressKey,
-  DEFAULT_PORT,
   hostKey,
   isHttpUrl,
   localPorts,
   readAddress,
 } from '../../redirect/address.js';
-import { type Env, usualAddresses, VARIABLE_NAME, validAddress } from '../../redirect/variables.js';
+import { type Env, VARIABLE_NAME, validAddress } from '../../redirect/variables.js';
 import {
   A_STRING,
   AN_ARRAY,
@@ -32,9 +31,6 @@ import { codeOf } from '../../runtime/thrown.js';
 import { anchorDir } from './data-directory.js';
 import { SourceReader, type ValuePart } from './value-sources.js';
 
-/** For a first server whose usual addresses are all real or taken. */
-const SPARE_ADDRESS: Address = { host: 'valkey-ts.test', port: DEFAULT_PORT };
-
 export interface DescribedSentinel
   extends Pick<SentinelOptions, 'config' | 'downAfterMs' | 'failoverTimeoutMs' | 'quorum'> {
   /** The name of the primary. */
@@ -46,12 +42,9 @@ export interface DescribedSentinel
 export interface DescribedServer {
   /** Where it is in the file, for errors. */
   readonly origin: string;
-  /** At least one. */
   readonly addresses: readonly Address[];
-  /** Set if the file does not list them. */
+  /** Set if the file does not list them: see address-plan.ts. */
   readonly hasUsualAddresses?: true;
-  /** Set for the first server of a file with `defaults`: the usual addresses that no server lists. They are redirected, but get no sockets. */
-  readonly implied?: readonly Address[];
   readonly sentinel?: DescribedSentinel;
   readonly options: Omit<ClusterOptions, 'addresses'>;
   readonly isCluster: boolean;
@@ -68,12 +61,19 @@ export interface ProjectFile {
   readonly listen?: boolean;
   /** Whether `exec` puts `redis-cli` and `redis-server` on `PATH`. */
   readonly programs?: boolean;
+  /** Whether the first server also has the usual addresses that no server lists. They are redirected, but get no sockets. */
+  readonly defaults?: boolean;
 }
 
-interface FileKeys extends Pick<ProjectFile, 'listen' | 'programs'> {
+/** Stands for a file that is missing. */
+export const NO_FILE: ProjectFile = {
+  servers: [{ origin: '', addresses: [], hasUsualAddresses: true, options: {}, isCluster: false }],
+  allow: [],
+};
+
+interface FileKeys extends Pick<ProjectFile, 'defaults' | 'listen' | 'programs'> {
   readonly servers?: unknown[];
   readonly allow?: unknown[];
-  readonly defaults?: boolean;
 }
 
 const FILE_KEYS = {
@@ -161,7 +161,7 @@ const AN_ADDRESS: Requirement = {
 /**
  * Reads the file in a directory or the nearest of its parents; null if there is none.
  *
- * @param env - Names the addresses of the first server, if the file gives it none. Values may name its variables.
+ * @param env - The environment and the `.env` files, whose variables a value may name.
  * @param dataNames - The names of data files that the command line sets.
  * @throws {Error} When the file is invalid, or the source of a value is missing. The message names the file and the key.
  */
@@ -262,15 +262,16 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
   const allow = (file.allow ?? []).map((text, i) =>
     allowEntry(text, (one) => addressAt(`allow[${i}]`, one, 'allow')),
   );
-  const unclaimed = usualAddresses(env, allow).filter((one) => !owners.has(addressKey(one)));
-  for (const [i, { addresses }] of servers.entries()) {
-    if (i === 0 && addresses.length === 0)
-      addresses.push(...(unclaimed.length > 0 ? unclaimed : [SPARE_ADDRESS]));
-    check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
-  }
-  if (file.defaults) Object.assign(servers[0] as DescribedServer, { implied: unclaimed });
-  const { listen, programs } = file;
-  return { servers, allow, ...(listen !== undefined && { listen }), ...(programs && { programs }) };
+  for (const [i, { addresses }] of servers.entries())
+    if (i > 0) check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
+  const { defaults, listen, programs } = file;
+  return {
+    servers,
+    allow,
+    ...(listen !== undefined && { listen }),
+    ...(programs && { programs }),
+    ...(defaults && { defaults }),
+  };
 }
 
 function checkedKeys(

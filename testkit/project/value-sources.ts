@@ -7,7 +7,6 @@ import { aclLineWords, contentLines } from '../../persistence/text-file.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { lineWords } from '../../protocol/split-words.js';
 import type { Env } from '../../redirect/variables.js';
-import { EnvFiles } from './env-files.js';
 
 /** At most one of them selects a part of a source's text. */
 export interface TextSelector {
@@ -30,7 +29,6 @@ export type ValuePart = string | ValueSource;
 export class SourceReader {
   private readonly directory: string;
   private readonly env: Env;
-  private inFiles: Env | undefined;
 
   /** @param directory - That of the project file. */
   constructor(directory: string, env: Env) {
@@ -80,11 +78,7 @@ export class SourceReader {
   }
 
   private variable(name: string): string | undefined {
-    const ownIn = (env: Env) => (Object.hasOwn(env, name) ? env[name] : undefined);
-    const given = ownIn(this.env);
-    if (given !== undefined) return given;
-    this.inFiles ??= new EnvFiles(this.directory).preferred;
-    return ownIn(this.inFiles);
+    return Object.hasOwn(this.env, name) ? this.env[name] : undefined;
   }
 }
 

@@ -5,7 +5,6 @@ import { listenPlanFor } from '../../cli/exec/listen-plan.js';
 import { splitArguments } from '../../cli/exec/split-arguments.js';
 import { planOf } from '../../in-process/plan.js';
 import { addressKey, readAddress } from '../../redirect/address.js';
-import { usualAddresses } from '../../redirect/variables.js';
 import { temporaryFolder } from '../helpers/program.js';
 
 t.test('the command is found with and without the separator', async (t) => {
@@ -51,7 +50,10 @@ t.test('a value may follow an equals sign', async (t) => {
 });
 
 t.test('nodes take the listed ports, and other hosts get no socket', async (t) => {
-  const usual = { addresses: usualAddresses({ REDIS_PORT: '5' }), hasUsualAddresses: true };
+  const usual = {
+    addresses: [{ ...readAddress('localhost'), source: 'default' }, readAddress('localhost:5')],
+    hasUsualAddresses: true,
+  };
   const listed = {
     addresses: ['cache:1', 'localhost:3', '127.0.0.1:3', '[::1]:2', '/s'].map(readAddress),
   };
@@ -67,7 +69,11 @@ t.test('nodes take the listed ports, and other hosts get no socket', async (t) =
     [{ ...listed, sentinel }, { replicas: 1 }, [3, 2], '3 2 /s 9'],
   ];
   for (const [described, options, ...expected] of cases) {
-    const { nodePorts, sockets } = listenPlanFor({ described, options, plan: planOf(options) });
+    const { nodePorts, sockets } = listenPlanFor(
+      { described, options, plan: planOf(options) },
+      true,
+      [],
+    );
     t.strictSame(
       [nodePorts, sockets.map(addressKey).join(' ').replaceAll('localhost:', '')],
       expected,

@@ -139,7 +139,10 @@ t.test('the settings of the standalone server apply, or are reported', async (t)
   const taken = `${(await startDecoy(t)).port}`;
   for (const [args, stderr] of [
     [['--maxmemory', 'lots'], /^error: --maxmemory: argument must be a memory value/],
-    [['--port', taken], /EADDRINUSE|already in use/],
+    [
+      ['--port', taken],
+      /another process listens at localhost:\d+\.\n {2}Stop that process[^\n]*\n$/,
+    ],
     [['--shards', 'x'], /shards must be a whole number/],
     [['--loadmodule', 'missing.mjs'], /missing.mjs failed to load/],
     [['--user', 'app', 'wrong'], /Syntax error/],
@@ -192,7 +195,9 @@ t.test(
     };
     const clients =
       script(`const targets = [6379, ${one.port}, { host: '::1', port: ${two.port} }, '${cwd}/valkey.sock'];
-    for (const target of targets) await ask(target, 'INCR', 'n');
+    const counts = [];
+    for (const target of targets) counts.push(await ask(target, 'INCR', 'n'));
+    say(...counts);
     for (const options of [{ host: 'cache.invalid' }, { host: env.REDIS_HOST, port: +env.REDIS_PORT }]) {
       const redis = new Redis({ ...options, tls: {} });
       await redis.incr('n');
@@ -202,7 +207,10 @@ t.test(
     await client.set('large', 'x'.repeat(5e6));
     say(await client.incr('n'), (await client.get('large')).length);
     await client.close();`);
-    t.strictSame(await run(exec('--no-listen', ...clients), env), outputOf('7 5000000'));
+    t.strictSame(
+      await run(exec('--no-listen', ...clients), env),
+      outputOf(':1 :2 :3 :1\n3 5000000'),
+    );
     t.strictSame([one.connections(), two.connections()], [0, 0]);
   },
 );
@@ -240,7 +248,7 @@ t.test('a request to any other address is refused before a byte is sent', async 
     say(await client.connect().catch((error) => error.message));
     const redis = new Redis('${address}', { retryStrategy: null }).on('error', () => {});
     say(await redis.flushall().catch(() => 'failed'));`);
-  const message = `refused a request to ${address}, which is not a test server. In valkey-ts.config.json, serve it with {"servers": [{"addresses": ["${address}"]}]}, or allow it with {"allow": ["${address}"]}`;
+  const message = `refused a request to ${address}, which is not a test server. Serve it with {"defaults": true, "servers": [{"addresses": ["${address}"]}]} in valkey-ts.config.json. Or let tests change its data with {"allow": ["${address}"]} in valkey-ts.config.json`;
   t.strictSame(await project(t).run(exec(...attempts)), {
     code: 0,
     stdout: `${'ECONNREFUSED ECONNREFUSED\n'.repeat(2)}connect ECONNREFUSED ${address}: valkey-ts ${message}\nfailed\n`,
@@ -325,7 +333,7 @@ t.test('a host name that does not resolve gets a hint', async (t) => {
     say((await once(net.connect({ host: 'redis.invalid', port: 6379, lookup }), 'error'))[0].code);`);
   t.matchStrict(await project(t).run(exec(...failing)), {
     stdout: 'ENOTFOUND\n',
-    stderr: /cannot connect to redis.invalid:6379. In valkey-ts.config.json, serve it/,
+    stderr: /cannot connect to redis.invalid:6379. Serve it with/,
   });
 });
 

@@ -135,7 +135,7 @@ t.test('tests neither see nor change its data', async (t) => {
   const own = `this project's own development server, valkey-ts up, listens at localhost:${port}`;
   const beside = await run(exec('--', 'node', ...script));
   t.hasStrict(beside, { code: 1, stdout: '' });
-  t.matchStrict(beside.stderr, new RegExp(`${own}.*kill ${pid}\n.*--no-listen`, 's'));
+  t.matchStrict(beside.stderr, new RegExp(`${own}.*--no-listen.*kill ${pid}\n`, 's'));
   t.matchStrict(await run(up()), { code: 1, stderr: new RegExp(`^valkey-ts: ${own}.\n`) });
   const tests = [
     exec('--no-listen', '--', 'node', ...script),

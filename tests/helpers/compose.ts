@@ -5,7 +5,9 @@ import type { Test } from 'tap';
 import { ComposeProject } from '../../cli/init/compose-project.js';
 import { translate } from '../../cli/init/translate.js';
 import { addressKey } from '../../redirect/address.js';
-import { addressesOf, findProjectFile } from '../../testkit/project/project-file.js';
+import { planAddresses } from '../../testkit/project/address-plan.js';
+import { EnvFiles } from '../../testkit/project/env-files.js';
+import { findProjectFile } from '../../testkit/project/project-file.js';
 import { temporaryFolder } from './program.js';
 
 export interface Fixture {
@@ -61,8 +63,9 @@ export async function translated(
     ...env,
     ...Object.fromEntries([...invented.keys()].map((one) => [one, one])),
   };
-  const described = findProjectFile(cwd, variables).servers;
-  const served = described.flatMap((one) => [...addressesOf(one), ...(one.implied ?? [])]);
+  const file = findProjectFile(cwd, { ...new EnvFiles(cwd).preferred, ...variables });
+  const described = file.servers;
+  const served = planAddresses(file, { agreed: [], real: [] });
   t.ok(defaults && served.map(addressKey).includes('localhost:6379'), 'the usual ways still work');
   for (const check of FIXTURE_CHECKS)
     await check(t, { cwd, env, json, options, project, servers: plain });

@@ -116,7 +116,7 @@ t.test('a failed test of node:test leaves a report', async (t) => {
 });
 
 /** The tests above run these projects, which need only node:test. */
-const ALREADY_RUN = ['node-test-hooks', 'node-test-lifetime'];
+const ALREADY_RUN = ['jest-retry', 'node-test-hooks', 'node-test-lifetime'];
 
 t.test('the package works with current runners and clients', { skip }, async (t) => {
   const path = lockedProject(t, 'runners', tarball);
@@ -174,6 +174,11 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     await t.test(`resets under ${kind}`, (t) => checkBoundaries(t, runner));
     await t.test(`reports of ${kind} with ${setup}`, (t) => checkReports(t, runner, setup));
   }
+
+  await t.test('a block that jest retries keeps what its beforeAll has written', async () => {
+    cpSync(join(CONSUMERS, 'jest-retry'), join(path, 'jest-retry'), { recursive: true });
+    run(join(path, 'jest-retry'), 'npm', 'test', '--silent');
+  });
 
   for (const project of readdirSync(CONSUMERS).filter((name) => !ALREADY_RUN.includes(name))) {
     await t.test(`the tests of the project ${project} pass`, FULL_RUN_ONLY, async () => {

@@ -1,33 +1,25 @@
 import { resolve } from 'node:path';
 import t from 'tap';
+import { destinationOf, MEMORY_ORDER, SOCKET_ORDER } from '../../redirect/address-table.js';
 import { preloadFlag, runNamedIn, withPreload } from '../../redirect/node-options.js';
-import { destinationOf, isAllowed, isolationOf, keysOfSameServer } from '../../redirect/routing.js';
+import { isAllowed, isolationOf } from '../../redirect/routing.js';
 
 t.test('a guarded address goes to the nearest server, and not to the network', async (t) => {
-  const facts = {
-    isClaimed: true,
-    isGuarded: true,
-    hasListener: true,
-    isServedByPreset: true,
-    isRouted: true,
+  const kinds = ['guard', 'route', 'vacated', 'claim', 'preset', 'port', 'listener'];
+  const decided = (order) => {
+    const rows = kinds.map((kind) => ({ kind }));
+    const winners = [];
+    for (let row = destinationOf(rows, order); row; row = destinationOf(rows, order))
+      winners.push(rows.splice(rows.indexOf(row), 1)[0].kind);
+    return winners;
   };
-  t.equal(destinationOf({ ...facts, isGuarded: false }), 'claim');
-  t.equal(
-    destinationOf({ ...facts, isClaimed: false, isGuarded: false }),
-    'network',
-    'after a release',
-  );
-  const order = {
-    isClaimed: 'claim',
-    hasListener: 'listener',
-    isServedByPreset: 'preset',
-    isRouted: 'ancestor',
-  };
-  for (const [fact, destination] of Object.entries(order)) {
-    t.equal(destinationOf(facts), destination);
-    facts[fact] = false;
-  }
-  t.equal(destinationOf(facts), 'nowhere');
+  t.strictSame(decided(SOCKET_ORDER), ['claim', 'listener', 'preset', 'route', 'guard']);
+  t.strictSame(decided(MEMORY_ORDER), ['claim', 'port', 'preset', 'vacated']);
+  const [earlier, later] = [{ kind: 'claim' }, { kind: 'claim', isFinished: true }];
+  const listener = { kind: 'listener' };
+  t.equal(destinationOf([earlier, later], SOCKET_ORDER), later);
+  t.equal(destinationOf([later, listener], SOCKET_ORDER), listener);
+  t.equal(destinationOf([earlier, later, listener], SOCKET_ORDER), earlier);
 });
 
 t.test(
@@ -47,15 +39,6 @@ t.test(
     }
   },
 );
-
-t.test('the port of a server stands for the addresses of that server only', async (t) => {
-  const ports = [1, 2].flatMap((to) => [
-    { host: '127.0.0.1', port: to, to },
-    { host: `host${to}`, port: 9, to },
-  ]);
-  t.strictSame(keysOfSameServer(ports, { host: '::1', port: 2 }), ['localhost:2', 'host2:9']);
-  t.strictSame(keysOfSameServer(ports, { host: '::1', port: 3 }), []);
-});
 
 t.test('the preload comes first and once, and names the run directory', async (t) => {
   const preload = resolve('/my app/preload.js');

@@ -1,15 +1,17 @@
 import t from 'tap';
 import { addressesIn } from '../../redirect/variables.js';
-import { pointVariables } from '../../testkit/project/point-variables.js';
+import { pointVariables, unsetIn } from '../../testkit/project/point-variables.js';
 
 const SERVER = { host: '127.0.0.1', port: 5 };
 const REST = { host: '127.0.0.1', port: 8 };
 
 const pointer =
   (listens) =>
-  (env, first, served, password = '', file = {}, fromFiles = {}) => {
-    const places = { first, isOwn: () => false, listens, password, rest: REST, served };
-    pointVariables(env, { servers: [], allow: [], ...file }, fromFiles, places);
+  (env, first, served, password = '', given = {}, fromFiles = {}) => {
+    const file = { servers: [], allow: [], ...given };
+    const servedOrRest = (address) => (address.port === 443 ? REST : served(address));
+    const places = { first, isOwn: () => false, listens, password, served: servedOrRest };
+    pointVariables(env, file, unsetIn([fromFiles], file, []), places);
     return env;
   };
 const [pointAll, pointExisting] = [pointer(false), pointer(true)];
@@ -47,6 +49,9 @@ t.test('a URL keeps its login, database and options, but not TLS', async (t) => 
     'valkeys://:pw@cache': 'valkey://:pw@127.0.0.1:5',
     'unix://app:pw@/run/redis.sock?db=3': 'redis://app:pw@127.0.0.1:5/3?db=3',
     'redis+sentinel://cache:26379/main/1': 'redis+sentinel://127.0.0.1:5/main/1',
+    'redis://cache?db=2&a=b+c%7E': 'redis://127.0.0.1:5?db=2&a=b+c%7E',
+    your_redis_url: 'redis://127.0.0.1:5',
+    '<url>': 'redis://127.0.0.1:5',
     'a:1,b:2': 'redis://127.0.0.1:5',
   };
   for (const [REDIS_URL, url] of Object.entries(urls)) {
@@ -60,7 +65,7 @@ t.test('a URL keeps its login, database and options, but not TLS', async (t) => 
 t.test('a variable that names a Redis leads to the server, whatever it is called', async (t) => {
   const values = {
     CELERY_BROKER_URL: ['rediss://app:pw@prod:6380/3', 'redis://app:pw@127.0.0.1:5/3'],
-    STORAGE: ['async+rediss://:a,b;c@prod', 'async+redis://:a,b%3Bc@127.0.0.1:5'],
+    STORAGE: ['async+rediss://:a,b;c@prod', 'async+redis://:a,b;c@127.0.0.1:5'],
     BACKEND: [
       'redis+socket:///run/redis.sock?virtual_host=2',
       'redis://127.0.0.1:5/2?virtual_host=2',
@@ -76,6 +81,7 @@ t.test('a variable that names a Redis leads to the server, whatever it is called
       '{"cache":"valkey://127.0.0.1:5/1","api":"https://x"}',
     ],
     JAVA_OPTS: ['-Xmx1g -Dcache=redis://prod -ea', '-Xmx1g -Dcache=redis://127.0.0.1:5 -ea'],
+    FORWARD_REDIS_PORT: ['6379', '5'],
     QUEUE: ['prod:6379', '127.0.0.1:5'],
     SESSION_PATH: ['tcp://prod:6379?database=2', 'tcp://127.0.0.1:5?database=2'],
     REDIS_ADDR: ['prod:7000', '127.0.0.1:5'],
@@ -118,7 +124,7 @@ t.test('other variables stay as they are', async (t) => {
     REDIS_SUPPORT: '1',
     REDIS_DOWNLOAD_URL: 'https://download.invalid/redis.tgz',
     REDIS_INSIGHT_PORT: '5540',
-    REDIS_COMMANDER_HOST: 'localhost',
+    REDIS_WEBUI_PORT: '8001',
     REDISMS_PORT: '7000',
     QSTASH_URL: 'https://qstash.upstash.io',
     UPSTASH_VECTOR_REST_URL: 'https://calm-fox-1-eu1-vector.upstash.io',

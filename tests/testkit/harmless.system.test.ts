@@ -130,13 +130,14 @@ t.test('the remedies of exec can be pasted', async (t) => {
   const { code, stderr, stdout } = await run(command);
   t.strictSame([code, stdout], [1, '']);
   t.match(stderr, `another process listens at localhost:${real.port}.`);
-  const [stop, again] = stderr.match(/npx valkey-ts .*/g);
+  const [again, ...others] = stderr.match(/^ +(npx|docker|kill) .*/gm);
+  t.strictSame(others, [], 'no command stops the server, which could lose its data');
   const started = { code: 0, stdout: /^it's redis:\/\/127.0.0.1:\d+\/1\n$/ };
   t.matchStrict(await run(['sh', '-c', again]), started);
   const ended = once(real.process, 'exit');
-  await run(['sh', '-c', stop]);
+  real.process.kill();
   await ended;
-  t.matchStrict(await run(command), started);
+  t.matchStrict(await run(command), { code: 0, stdout: `it's redis://localhost:${real.port}/1` });
 });
 
 t.test('exec checks each local address that it stands for, and holds none', async (t) => {
@@ -219,7 +220,7 @@ t.test('the variables of .env files lead to the test server', async (t) => {
         'redis://test/3',
         '',
         'redis://test/4',
-        'redis://test/5',
+        undefined,
         'test',
         undefined,
         undefined,

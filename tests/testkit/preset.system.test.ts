@@ -25,7 +25,7 @@ t.test('the variables for a host, a port and a login are read', async (t) => {
   };
   const logins = `for (const login of [['app', 'pw'], ['pw'], ['app', 'no']]) say((await ask(${port}, 'AUTH', ...login)).slice(0, 4));
     say(await ask(${port}, 'INCR', 'n'), await ask({ host: 'cache.invalid', port: 6379 }, 'INCR', 'n'));`;
-  t.strictSame(await runMain(t, logins, { env }), outputOf('+OK\n+OK\n-WRO\n:1 :2'));
+  t.strictSame(await runMain(t, logins, { env }), outputOf('+OK\n+OK\n-WRO\n:1 :1'));
   t.equal(connections(), 0);
   t.matchStrict(await runMain(t, '', { env: { REDIS_PORT: 'x' } }), {
     code: 0,

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { EnvFiles } from '../../../testkit/project/env-files.js';
 import { findProjectFile } from '../../../testkit/project/project-file.js';
 import { temporaryFolder } from '../../helpers/program.js';
 
@@ -29,7 +30,7 @@ t.test('the file is found from a subdirectory, however an editor has saved it', 
       servers: [
         {
           origin: `${path}: servers[0]`,
-          addresses: [{ host: 'cache', port: 1 }],
+          addresses: [],
           hasUsualAddresses: true,
           options: file.servers[0],
           isCluster: false,
@@ -46,10 +47,9 @@ t.test('the file is found from a subdirectory, however an editor has saved it', 
   }
 });
 
-t.test('allow takes REST URLs and variables, and may list all usual addresses', async (t) => {
-  const { allow, servers } = read({ allow: ['https://db.upstash.io', 'REDIS_URL', 'localhost'] });
+t.test('allow takes REST URLs and variables', async (t) => {
+  const { allow } = read({ allow: ['https://db.upstash.io', 'REDIS_URL', 'localhost'] });
   t.strictSame(allow, ['db.upstash.io:443', 'REDIS_URL', 'localhost:6379']);
-  t.strictSame(servers[0].addresses, [{ host: 'valkey-ts.test', port: 6379 }]);
 });
 
 t.test('a mistake is reported with the file and the key, and without a password', async (t) => {
@@ -111,7 +111,11 @@ t.test('a value may name its source', async (t) => {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
   const serverOf = (server) => {
     writeFileSync(join(root, 'valkey-ts.config.json'), JSON.stringify({ servers: [server] }));
-    return findProjectFile(join(root, 'sub'), { A: 'shell', EMPTY: '' }).servers[0];
+    return findProjectFile(join(root, 'sub'), {
+      ...new EnvFiles(root).preferred,
+      A: 'shell',
+      EMPTY: '',
+    }).servers[0];
   };
   const passwordOf = (requirepass) =>
     serverOf({ config: { requirepass } }).options.config.requirepass;

@@ -1,0 +1,95 @@
+/** Plans one run: its servers, the addresses of each, and their sockets. Nothing is opened. */
+import { type Address, addressKey } from '../../redirect/address.js';
+import { isLocal } from '../../redirect/local-servers.js';
+import type { ServedAddress, ServerId } from '../../redirect/routes.js';
+import { DATA_NAMES } from '../../server/config/file-path.js';
+import { optionsOfOther, planAddresses } from '../../testkit/project/address-plan.js';
+import { EnvFiles } from '../../testkit/project/env-files.js';
+import {
+  type DescribedServer,
+  findProjectFile,
+  NO_FILE,
+  type ProjectFile,
+} from '../../testkit/project/project-file.js';
+import type { ExecArguments } from './arguments.js';
+import { type ListenPlan, listenPlanFor } from './listen-plan.js';
+import { type RunVariables, variablesFor } from './run-variables.js';
+import {
+  checkIsolation,
+  type ExecSetup,
+  hasNodes,
+  isPortOf,
+  setupOf,
+  withLogins,
+} from './setup.js';
+
+export interface PlannedServer {
+  readonly id: ServerId;
+  readonly setup: ExecSetup;
+  readonly listening: ListenPlan;
+}
+
+export interface RunPlan {
+  /** With the settings of the command line. */
+  readonly file: ProjectFile;
+  /** Whether the user has said that all clients run in Node. */
+  readonly isNodeOnly: boolean;
+  /** Those of the file, and then those that only variables name. */
+  readonly servers: readonly PlannedServer[];
+  readonly table: readonly ServedAddress[];
+  readonly variables: RunVariables;
+}
+
+/** @throws {Error} When a setting is invalid. */
+export function planRun(args: ExecArguments): RunPlan {
+  const { config, isUp, listen, programs } = args;
+  const files = new EnvFiles(process.cwd(), isUp ? 'development' : 'test');
+  const dataNames = DATA_NAMES.map((name) => config.path(name));
+  const read =
+    findProjectFile(process.cwd(), { ...files.preferred, ...process.env }, dataNames) ?? NO_FILE;
+  const file = {
+    ...read,
+    ...(listen !== undefined && { listen }),
+    ...(programs !== undefined && { programs }),
+  };
+  const listed = file.servers.map((described, i) => setupOf(described, i, args));
+  const first = listed[0] as ExecSetup;
+  const variables = variablesFor(file, files, (address) =>
+    listed.some((one) => isPortOf(one, address)),
+  );
+  const table = planAddresses(file, variables.named, {
+    hasNodes: hasNodes(first),
+    port: first.options.port,
+  });
+  const disputed = variables.named.disputed.flatMap(({ address }) =>
+    address ? addressKey(address) : [],
+  );
+  const ids = new Set([...listed.keys(), ...table.map(({ server }) => server)]);
+  const servers = [...ids].map((id, index): PlannedServer => {
+    const rows = table.filter(({ server }) => server === id);
+    const addresses = rows.filter(({ isRest, source }) => !isRest && source !== 'overridden');
+    const given = listed[index] ?? setupOf(otherThan(first), index, args);
+    const { described } = given;
+    const setup = withLogins(
+      described.hasUsualAddresses ? { ...given, described: { ...described, addresses } } : given,
+      variables,
+      rows.filter(({ isRest }) => isRest),
+    );
+    if (args.isolates) checkIsolation(setup);
+    // A program outside Node loads the address of its own package, and needs a socket there.
+    const isNeeded = (one: Address): boolean =>
+      file.listen !== false && isLocal(one) && disputed.includes(addressKey(one));
+    return {
+      id,
+      setup,
+      listening: listenPlanFor(setup, Boolean(file.listen), addresses.filter(isNeeded)),
+    };
+  });
+  return { file, isNodeOnly: (isUp ? read : file).listen === false, servers, table, variables };
+}
+
+function otherThan(first: ExecSetup): DescribedServer {
+  const { hasUsualAddresses, options, origin } = first.described;
+  const own = optionsOfOther(options, Boolean(hasUsualAddresses));
+  return { origin, addresses: [], hasUsualAddresses: true, options: own, isCluster: false };
+}
