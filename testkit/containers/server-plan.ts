@@ -9,13 +9,12 @@ import { VERSION } from '../../runtime/version.js';
 import { Config } from '../../server/config/config.js';
 import { loadConfiguration } from '../../server/config/file.js';
 import { builtInNamed } from '../../server/config/module-names.js';
-import { RELEASED_VERSIONS } from '../../server/config/parameters/emulate.js';
-import { imageParts, type ServerImage, serverImage } from '../project/images.js';
-import { type ContainerDefinition, unsupported } from './definition.js';
+import { imageParts, isUsualTag, type ServerImage, serverImage } from '../project/images.js';
+import { type ContainerDefinition, unsupported, warn } from './definition.js';
 import type { ContainerFiles } from './files.js';
 
-/** A version, or a tag that stands for the newest one. */
-const KNOWN_TAG = /^(v?\d+(\.\d+)*(-.+)?|latest|alpine[\d.]*|bullseye|bookworm|trixie|)$/;
+/** Those on Docker Hub, without a digest. */
+const OFFICIAL_IMAGE = /^(docker\.io\/)?((library\/)?redis|valkey\/valkey):[^@]*$/;
 const SERVER_PROGRAM = /(^|\/)(redis|valkey|redis-stack)-server$/;
 /** Parameters that concern only the process in the container. */
 const OF_PROCESS = /^(bind|daemonize|logfile|pidfile|protected-mode|supervised|syslog-.*)$/;
@@ -94,11 +93,9 @@ function imageOf(image: string): ServerImage {
       'Use redis, redis/redis-stack-server, valkey/valkey or valkey/valkey-bundle',
     );
   if (/-(cluster|sentinel)$/.test(name)) throw unsupported(`the image ${image}`, USE_TOPOLOGY);
-  if (found.note !== undefined || !KNOWN_TAG.test(tag))
-    throw unsupported(
-      `the version of ${image}`,
-      `Use latest, or the tag of one of these: ${RELEASED_VERSIONS.join(', ').replaceAll('@', ':')}`,
-    );
+  if (OFFICIAL_IMAGE.test(image) && !isUsualTag(tag))
+    throw new Error(`The image ${name} has no tag ${tag}. Use a version, or latest.`);
+  if (found.note !== undefined) warn(`A container of ${image}: ${found.note}`);
   return found;
 }
 

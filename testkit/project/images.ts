@@ -1,4 +1,4 @@
-/** What the name and tag of an image say about its server. */
+/** What an image starts as, in `init` and in the classes of testcontainers. */
 
 import { UNKNOWN } from '../../persistence/project/env-syntax.js';
 import {
@@ -15,7 +15,7 @@ import {
 export interface ServerImage {
   readonly emulate: Emulate;
   readonly modules: readonly BuiltInModuleName[];
-  /** Set if the tag's version is not the emulated one. */
+  /** Set if the image may have another version than the emulated one. */
   readonly note?: string;
 }
 
@@ -29,6 +29,11 @@ const LAST_STACK = '7.4';
 /** Its Search ranks all results, which the mode without a version does not. */
 const CURRENT_BUNDLE = 'valkey@9.2';
 
+/** A version, or a tag that moves with the releases, each with or without a variant. */
+const USUAL_TAG =
+  /^(v?\d+(\.\d+)*|latest|edge|unstable|alpine[\d.]*|buster|bullseye|bookworm|trixie|forky|duke|)(-.+)?$/;
+const NO_VERSION = 'its image names no server version, so the newest is used';
+
 /** Splits `registry:5000/owner/name:tag@digest`. */
 export function imageParts(image: string) {
   const [reference = '', digest] = image.split('@');
@@ -40,20 +45,25 @@ export function imageParts(image: string) {
 export function serverImage(image: string): ServerImage | undefined {
   const { name, tag, digest } = imageParts(image);
   const version = /^v?(\d+(\.\d+)?)/.exec(tag)?.[1];
+  const doubt = !version && (digest || !isUsualTag(tag)) ? { note: NO_VERSION } : {};
   if (STACK.test(name))
-    return { ...nearest('redis', version ?? LAST_STACK), modules: BUILT_IN_MODULES };
+    return { ...doubt, ...nearest('redis', version ?? LAST_STACK), modules: BUILT_IN_MODULES };
   if (VALKEY_BUNDLE.test(name))
-    return { ...nearest('valkey', version, CURRENT_BUNDLE), modules: BUNDLE };
+    return { ...doubt, ...nearest('valkey', version, CURRENT_BUNDLE), modules: BUNDLE };
   if (MODULE_IMAGE.test(name)) return unknownVersion(name);
   if (!SERVER.test(name)) return undefined;
-  if ((digest || tag.includes(UNKNOWN)) && !version) return unknownVersion(name);
-  return { ...nearest(productOf(name), version), modules: [] };
+  return { ...doubt, ...nearest(productOf(name), version), modules: [] };
+}
+
+/** The official images have no other tags. */
+export function isUsualTag(tag: string): boolean {
+  return USUAL_TAG.test(tag) && !tag.includes(UNKNOWN);
 }
 
 /** @param name - That of an image or a program. */
 export function unknownVersion(name: string): ServerImage {
   const emulate = name.startsWith('valkey') ? 'valkey' : 'redis';
-  return { emulate, modules: [], note: 'its image names no server version, so the newest is used' };
+  return { emulate, modules: [], note: NO_VERSION };
 }
 
 /** A major version alone stands for its last minor version, as in a registry. */

@@ -12,6 +12,7 @@ import {
   ValkeyContainer,
 } from 'valkey-ts/testcontainers';
 import { Authority, noOpenssl } from '../helpers/certificates.js';
+import { redis, translated } from '../helpers/compose.js';
 import { startDecoy } from '../helpers/decoy.js';
 import { kept } from '../helpers/library.js';
 import { freePort } from '../helpers/ports.js';
@@ -91,10 +92,38 @@ t.test('the image selects the version and the modules', async (t) => {
     const reply = await server.call('JSON.SET', 'k', '$', '1').catch(() => null);
     t.strictSame([server.engine.context.config.values.emulate, reply === 'OK'], [emulate, hasJson]);
   }
-  for (const image of ['redis:5', 'redis:99', 'redis:lates', 'redis:7x', 'redis@sha256:00'])
-    await t.rejects(new RedisContainer(image).start(), /the version of redis.*redis:7\.2/, image);
+  for (const image of ['redis:lates', 'redis:7x'])
+    await t.rejects(new RedisContainer(image).start(), /The image redis has no tag/, image);
   await t.rejects(new RedisContainer('postgres:17').start(), /the image postgres:17\. Use redis/);
   await t.rejects(new RedisContainer('bitnami/redis-cluster').start(), /Use createCluster/);
+});
+
+t.test('an image of an unknown version starts as in `init`, and both say so', async (t) => {
+  const warnings = t.capture(process, 'emitWarning');
+  const digest = `@sha256:${'0'.repeat(64)}`;
+  for (const [image, emulate] of [
+    ['redis:8.12.2-trixie', 'redis'],
+    ['redis:99', 'redis'],
+    ['redis:5', 'redis@6.0'],
+    [`redis:alpine${digest}`, 'redis'],
+    [`valkey/valkey${digest}`, 'valkey'],
+    ['valkey/valkey:10.0-rc1', 'valkey'],
+    ['registry.example/valkey:approved', 'valkey'],
+    [`valkey/valkey-bundle${digest}`, 'valkey@9.2'],
+    [`redis/redis-stack-server${digest}`, 'redis@7.4'],
+  ]) {
+    const { notes, server: described } = await translated(t, { db: redis(1, { image }) });
+    const { server } = await start(t, new RedisContainer(image));
+    await start(t, new RedisContainer(image));
+    t.strictSame(
+      [server.engine.context.config.values.emulate, described.emulate],
+      [emulate, emulate],
+    );
+    t.strictSame(
+      warnings().map(({ args }) => args[0]),
+      [notes[0].replace('db', `A container of ${image}`)],
+    );
+  }
 });
 
 t.test('a client logs in with the URL, whatever the characters', async (t) => {
