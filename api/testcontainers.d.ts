@@ -132,9 +132,9 @@ declare class StartedContainer<C extends Clock = Clock> {
   ): Promise<ContainerOutput>;
   /** The messages of the server, until the container stops. They have no timestamps. */
   logs(options?: { since?: number; tail?: number }): Promise<Readable>;
-  /** Keeps the port. Keeps the data, unless the server has neither save points nor an AOF. */
+  /** Stops the server as `stop` does, and starts it from its files, on the same port. */
   restart(options?: { timeout?: number }): Promise<void>;
-  /** Resolves when the server has stopped. After `remove: false`, it can be restarted. */
+  /** Kills the server. With a `timeout` of 1000 ms or more, it may save first. After `remove: false`, it can be restarted. */
   stop(options?: {
     remove?: boolean;
     removeVolumes?: boolean;

@@ -8,7 +8,6 @@ import { startPlanned } from '../../in-process/start.js';
 import { addressGuard } from '../../redirect/address-guard.js';
 import { StartupFailure } from '../../runtime/failures.js';
 import { ownError } from '../../runtime/own-error.js';
-import { persists } from '../../server/config/config.js';
 import { unref } from '../linger.js';
 import { runClient } from './client.js';
 import { type ContainerDefinition, unsupported } from './definition.js';
@@ -30,6 +29,7 @@ export class ContainerInstance {
   private readonly ready: Promise<void>;
   private withdrawals: (() => void)[] = [];
   private isRemoved = false;
+  private lastChange: Promise<unknown> = Promise.resolve();
 
   /** Starts a container, or finds one to reuse. */
   static async obtain(definition: ContainerDefinition): Promise<ContainerInstance> {
@@ -139,23 +139,56 @@ export class ContainerInstance {
     return runClient(args, { environment, files, ports }, input);
   }
 
-  /** The server of a container saves when it is stopped, if it has save points or an AOF, and then loads its files. */
-  async restart(): Promise<void> {
-    const { definition, files, server } = this;
-    if (this.isRemoved)
-      throw unsupported('restarting a removed container', 'Stop it with { remove: false }');
-    const isVolatile = definition.tmpFs.some((path) => isWithin(path, files.directory));
-    const isSaved = persists(server.engine.context.config.values);
-    await server.lifetime.restart(isVolatile ? 'none' : isSaved ? 'all' : 'files');
+  /** The next server has only what is in the files. @param timeoutMs - See `signal`. */
+  restart(timeoutMs = 0): Promise<void> {
+    const { definition, files, log, server } = this;
+    return this.inTurn(async () => {
+      if (this.isRemoved)
+        throw unsupported('restarting a removed container', 'Stop it with { remove: false }');
+      await this.signal(timeoutMs);
+      // Other in-process servers keep their role.
+      server.engine.context.config.override('replicaof', 'no one');
+      log.begin();
+      definition.logConsumer?.(log.follow(0));
+      const isVolatile =
+        !files.isShared('.') && definition.tmpFs.some((path) => isWithin(path, files.directory));
+      await server.lifetime.restart(isVolatile ? 'none' : 'files');
+    });
   }
 
-  async stop(removes: boolean): Promise<void> {
+  /** @param timeoutMs - See `signal`. */
+  stop(removes: boolean, timeoutMs = 0): Promise<void> {
     const { server } = this;
-    this.isRemoved ||= removes;
-    for (const withdraw of this.withdrawals.splice(0)) withdraw();
-    // Docker kills a server that cannot save, for example because the suite has deleted its directory.
-    await server.close().catch(() => server.close({ save: false }));
-    this.log.end();
-    if (removes) this.files.remove();
+    return this.inTurn(async () => {
+      this.isRemoved ||= removes;
+      for (const withdraw of this.withdrawals.splice(0)) withdraw();
+      await this.signal(timeoutMs);
+      // `close` deletes the files that a restart needs.
+      await (removes ? server.close({ save: false }) : server.lifetime.stop({ reason: 'close' }));
+      this.log.end();
+      if (removes) this.files.remove();
+    });
+  }
+
+  /**
+   * Docker sends SIGTERM, and kills the server after the timeout, in whole seconds. So by default it has no time to save.
+   * The caller kills a server that still runs.
+   */
+  private async signal(timeoutMs: number): Promise<void> {
+    const { server } = this;
+    await server.lifetime.endOutage();
+    const { config, effects, shutdown } = server.engine.context;
+    if (timeoutMs < 1000 || server.isDown || effects.isMidTransaction) return;
+    // A server does not shut down during the first rewrite. Without one, it writes the AOF itself.
+    server.engine.aof.rewrite.abort();
+    const failed = Promise.withResolvers<void>();
+    shutdown.begin(new Set([...config.values.shutdownOnSigterm, 'now']), '', failed.resolve);
+    await Promise.race([server.stopped, failed.promise]);
+  }
+
+  private inTurn(change: () => Promise<void>): Promise<void> {
+    const changed = this.lastChange.then(change);
+    this.lastChange = changed.catch(() => {});
+    return changed;
   }
 }

@@ -13,7 +13,6 @@ export class ContainerLog {
   private followers: PassThrough[] | null = [];
 
   readonly open: NonNullable<StartupPlan['openLog']> = (config) => {
-    this.followers ??= [];
     const at = (level: string) => (message: string) => {
       if (LEVELS.indexOf(level) < LEVELS.indexOf(config.values.loglevel)) return;
       const line = `${readable(message)}\n`;
@@ -39,6 +38,12 @@ export class ContainerLog {
     if (this.followers === null) stream.end();
     else this.followers.push(stream);
     return stream;
+  }
+
+  /** For a restart, which ends the streams that follow the log. */
+  begin(): void {
+    this.end();
+    this.followers = [];
   }
 
   end(): void {

@@ -104,8 +104,8 @@ export class StartedContainer<C extends Clock = Clock> {
     return this.instance.log.follow(options.tail);
   }
 
-  async restart(_options?: { timeout?: number }): Promise<void> {
-    await this.instance.restart();
+  async restart(options?: { timeout?: number }): Promise<void> {
+    await this.instance.restart(options?.timeout);
   }
 
   async stop(options?: {
@@ -113,7 +113,8 @@ export class StartedContainer<C extends Clock = Clock> {
     removeVolumes?: boolean;
     timeout?: number;
   }): Promise<StoppedContainer> {
-    await this.instance.stop(options?.remove ?? this.instance.definition.isRemovedAtStop);
+    const { instance } = this;
+    await instance.stop(options?.remove ?? instance.definition.isRemovedAtStop, options?.timeout);
     return {
       getId: () => this.getId(),
       copyArchiveFromContainer: (path) => this.copyArchiveFromContainer(path),

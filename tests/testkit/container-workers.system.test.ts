@@ -15,7 +15,7 @@ const FILES = {
       await once(early, 'message');
       const container = await new RedisContainer('redis:7').start();
       await container.server.call('SET', 'owner', 'container');
-      await container.restart();
+      await container.restart({ timeout: 5000 });
       await container.server.call('SAVE');
       process.env.REDIS_URL = container.getConnectionUrl();
       const late = start();

@@ -227,19 +227,71 @@ t.test('what cannot be honoured is an error', async (t) => {
   t.throws(() => valkey().withClock('slow'), /clock.*manual/);
 });
 
-t.test('a restart keeps what the server of a container would', async (t) => {
-  for (const [builder, keys] of [
-    [valkey(), ['later', 'saved']],
-    [withArguments('--save', '', '--appendonly', 'yes'), ['later', 'saved']],
-    [withArguments('--save', ''), ['saved']],
-    [valkey().withTmpFs({ '/data': 'rw' }), []],
+t.test('a restart loads what the server of a container has saved', async (t) => {
+  const [all, saved] = [['later', 'saved'], ['saved']];
+  const shutDown = async ({ server }, ...options: string[]) => {
+    await server.call('SHUTDOWN', ...options).catch(() => {});
+    await server.stopped;
+  };
+  const timeout = 1000;
+  /** Whether the server saves at each end: never, if it has save points, or always. */
+  const ends = [
+    ['restart()', 'never', (one) => one.restart()],
+    ['a timeout of no whole second', 'never', (one) => one.restart({ timeout: 999 })],
+    ['a timeout', 'points', (one) => one.restart({ timeout })],
+    ['stop()', 'never', (one) => one.stop({ remove: false })],
+    ['stop() with a timeout', 'points', (one) => one.stop({ remove: false, timeout })],
+    ['SHUTDOWN NOSAVE', 'never', (one) => shutDown(one, 'NOSAVE')],
+    ['SHUTDOWN', 'points', (one) => shutDown(one)],
+    ['SHUTDOWN SAVE', 'always', (one) => shutDown(one, 'SAVE')],
+  ] as const;
+  const mount = () => [{ source: temporaryFolder(t), target: '/data' }];
+  for (const [name, define, keys] of [
+    ['defaults', valkey, { never: saved, points: all, always: all }],
+    ['a mount', () => valkey().withBindMounts(mount()), { never: saved, points: all, always: all }],
+    [
+      'no save points',
+      () => withArguments('--save', ''),
+      { never: saved, points: saved, always: all },
+    ],
+    ['an AOF', () => withArguments('--save', '', '--appendonly', 'yes'), all],
+    ['persistence', () => valkey().withPersistence(temporaryFolder(t)), all],
+    ['a tmpfs', () => valkey().withTmpFs({ '/data': 'rw' }), []],
   ] as const) {
-    const container = await start(t, builder);
-    for (const words of ['SET saved 1', 'SAVE', 'SET later 1'])
-      await container.server.call(...words.split(' '));
-    await container.restart();
-    t.strictSame((await kept(t, new Redis(container.getConnectionUrl())).keys('*')).sort(), keys);
+    for (const [how, saves, end] of ends) {
+      const container = await define().start();
+      for (const words of ['SET saved 1', 'SAVE', 'SET later 1'])
+        await container.server.call(...words.split(' '));
+      await end(container);
+      if (container.server.isDown) await container.restart();
+      const client = new Redis(container.getConnectionUrl());
+      t.strictSame((await client.keys('*')).sort(), keys[saves] ?? keys, `${name}, ${how}`);
+      await client.quit();
+      await container.stop();
+    }
   }
+});
+
+t.test('a restart forgets what was set at run time', async (t) => {
+  const container = await start(t, withArguments('--shutdown-on-sigterm', 'nosave'));
+  const { server } = container;
+  for (const words of [
+    'SET k v',
+    'ACL SETUSER ada on',
+    'CONFIG SET hz 3',
+    `REPLICAOF 127.0.0.1 ${await freePort()}`,
+  ])
+    await server.call(...words.split(' '));
+  await container.restart({ timeout: 1000 });
+  t.strictSame(
+    [
+      server.dump(),
+      await server.call('ACL', 'USERS'),
+      await setting({ server }, 'hz'),
+      (await server.call('ROLE'))[0],
+    ],
+    [{}, ['default'], '10', 'master'],
+  );
 });
 
 t.test('a stopped container can be restarted or reused, unless it was removed', async (t) => {
@@ -251,7 +303,7 @@ t.test('a stopped container can be restarted or reused, unless it was removed', 
   t.equal(first.getId(), second.getId());
   t.not((await start(t, define().withPassword('other'))).getId(), first.getId());
   await first.server.call('SET', 'k', 'v');
-  t.equal((await first.stop()).getId(), first.getId());
+  t.equal((await first.stop({ timeout: 1000 })).getId(), first.getId());
   await t.rejects(first.exec('valkey-cli ping'), /not running/);
   t.strictSame((await define().start()).server.dump(), { k: 'v' });
   await first.stop({ remove: true });
@@ -266,7 +318,7 @@ t.test('a directory keeps the data for the next container, unless it is read-onl
   const source = join(temporaryFolder(t), 'data');
   const first = await valkey().withPersistence(source).start();
   await first.server.call('SET', 'k', 'v');
-  await first.stop();
+  await first.stop({ timeout: 1000 });
   t.strictSame(readdirSync(source).sort(), ['appendonlydir', 'dump.rdb']);
   const mounted = (mode) =>
     withArguments('--appendonly', 'yes').withBindMounts([{ source, target: '/data', mode }]);
@@ -284,7 +336,7 @@ t.test('a directory keeps the data for the next container, unless it is read-onl
   }
   const last = await valkey().withPersistence(source).start();
   rmSync(source, { recursive: true });
-  await last.stop();
+  await last.stop({ timeout: 1000 });
   t.ok(last.server.isDown, 'it stops although it cannot save');
 });
 
@@ -292,7 +344,7 @@ t.test('initial data is imported once', async (t) => {
   const file = join(temporaryFolder(t), 'data.redis');
   writeFileSync(file, `SET user '{"name": "Ada"}'\nINCR imports\nECHO "(error) no"`);
   const container = await start(t, valkey().withPassword('secret').withInitialData(file));
-  await container.restart();
+  await container.restart({ timeout: 1000 });
   t.strictSame(container.server.dump(), { imports: '1', user: '{"name": "Ada"}' });
 });
 
@@ -357,6 +409,20 @@ t.test('the log is followed until the container stops', async (t) => {
   t.notMatch(await text(later), /^DB saved on disk\nhello|hidden/);
   t.equal(await text(await container.logs()), await consumed[0]);
   await t.rejects(container.logs({ since: 1 }), /Use tail/);
+});
+
+t.test('a restart gives the consumer of the log a new stream', async (t) => {
+  const consumed: Promise<string>[] = [];
+  const builder = valkey().withLogConsumer((stream) => consumed.push(text(stream)));
+  const container = await builder.start();
+  const log = (word: string) =>
+    container.server.call('EVAL', 'redis.log(redis.LOG_WARNING, ARGV[1])', 0, word);
+  await log('first!');
+  await container.restart();
+  await log('second!');
+  await container.stop();
+  const words = (await Promise.all(consumed)).map((one) => one.match(/^\w+!$/gm)?.join());
+  t.strictSame(words, ['first!', 'second!']);
 });
 
 t.test('container.server has the clock and the faults', async (t) => {
