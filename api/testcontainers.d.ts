@@ -18,7 +18,7 @@ export declare class RedisContainer<C extends Clock = Clock> extends ContainerBu
 export declare class ValkeyContainer<C extends Clock = Clock> extends ContainerBuilder {
   /** @param image - The default is that of the versions of testcontainers that had one. */
   constructor(image?: string);
-  /** Adds a user with all permissions, and the password of `withPassword`. */
+  /** Adds a user with all keys and commands but no channels, and the password of `withPassword`. */
   withUsername(username: string): this;
   /** As the option `clock` of `createServer`. testcontainers has no such method. */
   withClock(clock: 'manual'): ValkeyContainer<ManualClock>;
@@ -38,7 +38,7 @@ declare class ContainerBuilder {
   /** @param image - Its name and tag select the version and the modules. */
   constructor(image: string);
   withPassword(password: string): this;
-  /** Keeps the data in this directory, with an AOF and snapshots. */
+  /** Keeps the data in this directory, with an AOF and snapshots. It replaces `withBindMounts`. */
   withPersistence(directory: string): this;
   /** Runs the commands in this file after startup, one on each line. If one fails, `start` rejects. */
   withInitialData(file: string): this;
@@ -46,11 +46,12 @@ declare class ContainerBuilder {
   withCommand(command: string[]): this;
   /** Redis Stack reads `REDIS_ARGS`, and Valkey `VALKEY_EXTRA_FLAGS`. */
   withEnvironment(variables: ContainerTexts): this;
-  /** The server's ports are always exposed. `{ container, host }` gives one of them a fixed port. */
+  /** Port 6379 is always exposed. `{ container, host }` gives a port of the server a fixed one. */
   withExposedPorts(...ports: ExposedPort[]): this;
   withCopyFilesToContainer(files: ContainerFile[]): this;
   withCopyDirectoriesToContainer(directories: ContainerFile[]): this;
   withCopyContentToContainer(contents: ContainerContent[]): this;
+  /** Replaces the mounts of an earlier call. */
   withBindMounts(mounts: ContainerMount[]): this;
   /** Data in such a directory is lost at a restart. */
   withTmpFs(directories: ContainerTexts): this;
@@ -107,7 +108,7 @@ declare class StartedContainer<C extends Clock = Clock> {
   getHost(): string;
   getPort(): number;
   getFirstMappedPort(): number;
-  /** @throws {Error} When the server does not listen on that port of the container. */
+  /** @throws {Error} When that port of the container is not exposed, or the server does not listen on it. */
   getMappedPort(port: number | `${number}/${'tcp' | 'udp'}`, protocol?: string): number;
   /** That of `withPassword`, or an empty string. */
   getPassword(): string;
@@ -119,7 +120,7 @@ declare class StartedContainer<C extends Clock = Clock> {
   getLabels(): ContainerTexts;
   /** The server is in no network. */
   getNetworkNames(): string[];
-  /** Runs a command with the client, which logs in with the password. @returns Its output. */
+  /** Runs a command with the client. @returns Its output. @throws {Error} After `withPassword`, as in testcontainers. */
   executeCliCmd(command: string, args?: string[]): Promise<string>;
   /** Runs `redis-cli` or `valkey-cli`. @throws {Error} For any other program. */
   exec(

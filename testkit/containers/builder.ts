@@ -34,6 +34,14 @@ const WORDS: Requirement = {
   fits: (value) => Array.isArray(value) && value.every(A_STRING.fits),
   isSecret: true,
 };
+const A_PORT: Requirement = {
+  what: "a port, such as 6379 or '6379/tcp'",
+  fits: (value) => /^\d+(\/(tcp|udp))?$/i.test(`${Object(value).container ?? value}`),
+};
+const A_NAME: Requirement = {
+  what: 'a name of two or more letters, digits and _.-',
+  fits: (value) => typeof value === 'string' && /^(\/?[a-z\d][\w.-]+)?$/i.test(value),
+};
 
 export class ContainerBuilder {
   protected readonly definition: ContainerDefinition;
@@ -42,6 +50,7 @@ export class ContainerBuilder {
     check('define a container', 'the image', A_STRING, image);
     this.definition = {
       image,
+      product: 'redis',
       command: [],
       environment: {},
       labels: {},
@@ -50,8 +59,11 @@ export class ContainerBuilder {
       mounts: [],
       tmpFs: [],
       workingDir: DATA_DIRECTORY,
+      initialData: '',
+      persistence: '',
       password: '',
       username: '',
+      waitsForLog: true,
       isRemovedAtStop: true,
       isReused: false,
     };
@@ -76,7 +88,7 @@ export class ContainerBuilder {
     return this;
   }
 
-  private add<K extends 'copies' | 'mounts' | 'ports' | 'tmpFs'>(
+  private add<K extends 'copies' | 'ports' | 'tmpFs'>(
     name: K,
     items: ContainerDefinition[K],
   ): this {
@@ -105,6 +117,7 @@ export class ContainerBuilder {
   }
 
   withExposedPorts(...ports: ExposedPort[]): this {
+    for (const port of ports) check('define a container', 'a port', A_PORT, port);
     return this.add('ports', ports);
   }
 
@@ -121,7 +134,7 @@ export class ContainerBuilder {
   }
 
   withBindMounts(mounts: ContainerMount[]): this {
-    return this.add('mounts', mounts);
+    return this.set('mounts', Array.isArray(mounts) ? [...mounts] : mounts, AN_ARRAY);
   }
 
   withTmpFs(directories: ContainerTexts): this {
@@ -133,7 +146,7 @@ export class ContainerBuilder {
   }
 
   withName(name: string): this {
-    return this.set('name', name);
+    return this.set('name', name, A_NAME);
   }
 
   withHostname(hostname: string): this {
@@ -161,11 +174,11 @@ export class ContainerBuilder {
     throw unsupported('withAutoCleanup(false)', 'Run `npx valkey-ts up` for a server that stays');
   }
 
-  // These concern only how Docker starts a container, and do nothing.
-
   withWaitStrategy(_strategy: object): this {
-    return this;
+    return this.set('waitsForLog', false, TRUE_OR_FALSE);
   }
+
+  // These concern only how Docker starts a container, and do nothing.
 
   withStartupTimeout(_ms: number): this {
     return this;

@@ -12,6 +12,8 @@ import type {
 /** A method replaces a field and never changes its value, so a shallow copy is independent. */
 export interface ContainerDefinition {
   image: string;
+  /** Whose class it is. */
+  product: 'redis' | 'valkey';
   command: readonly string[];
   environment: ContainerTexts;
   labels: ContainerTexts;
@@ -20,16 +22,19 @@ export interface ContainerDefinition {
   mounts: readonly ContainerMount[];
   tmpFs: readonly string[];
   workingDir: string;
+  /** These four are empty if they are not set. */
+  initialData: string;
+  persistence: string;
   password: string;
   username: string;
+  /** Whether `start` waits for the server's message that it is ready. */
+  waitsForLog: boolean;
   isRemovedAtStop: boolean;
   isReused: boolean;
   clock?: ServerOptions['clock'];
   hostname?: string;
-  initialData?: string;
   logConsumer?: (stream: Readable) => unknown;
   name?: string;
-  persistence?: string;
 }
 
 /** @param what - A method, or a feature of containers. */

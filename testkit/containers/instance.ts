@@ -17,6 +17,8 @@ import { type ContainerPlan, containerPlan } from './server-plan.js';
 
 /** The containers of `withReuse` that this process has started. */
 const reusable = new Map<ContainerDefinition, Promise<ContainerInstance>>();
+/** The names of the containers that have not been removed. */
+const names = new Set<string>();
 
 export class ContainerInstance {
   readonly id = randomBytes(32).toString('hex');
@@ -52,6 +54,10 @@ export class ContainerInstance {
   private static async start(definition: ContainerDefinition): Promise<ContainerInstance> {
     const files = new ContainerFiles(definition);
     const log = new ContainerLog();
+    const { name } = definition;
+    if (name && names.has(name))
+      throw new Error(`The name ${name} is in use by another container.`);
+    if (name) names.add(name);
     let instance: ContainerInstance | undefined;
     try {
       await files.add(definition.copies);
@@ -62,6 +68,7 @@ export class ContainerInstance {
     } catch (error) {
       await instance?.stop(true);
       files.remove();
+      if (instance === undefined) names.delete(name ?? '');
       if (!(error instanceof StartupFailure)) throw ownError(error);
       throw new Error(`${error.message}\n${log.text}`.trim(), { cause: error });
     }
@@ -89,9 +96,13 @@ export class ContainerInstance {
     this.ready = ready;
   }
 
-  private async begin({ ports }: ContainerPlan): Promise<void> {
+  private async begin({ isProtected, ports }: ContainerPlan): Promise<void> {
     const { definition, server } = this;
     await this.ready;
+    if (isProtected && server.engine.authentication.needsNoPassword)
+      throw new Error(
+        'In protected mode, a container without a password rejects all clients. Set protected-mode no.',
+      );
     if (ports.plain !== 0) this.ports.set(ports.plain, server.port);
     if (ports.tls !== 0) this.ports.set(ports.tls, server.tlsPort);
     // A container keeps no process alive, whoever is connected to it.
@@ -101,7 +112,7 @@ export class ContainerInstance {
         socket.server.on('connection', (accepted) => accepted.unref());
       this.announce();
     });
-    if (definition.initialData !== undefined) await this.importCommands(definition.initialData);
+    if (definition.initialData !== '') await this.importCommands(definition.initialData);
   }
 
   /** Tells the guard in the run's other processes, which may have started earlier. */
@@ -112,18 +123,19 @@ export class ContainerInstance {
     );
   }
 
-  /** @throws {Error} When a command fails, also within a transaction. */
+  /** @throws {Error} When a command fails, also within a transaction. testcontainers takes any ERR in a reply for that. */
   private async importCommands(path: string): Promise<void> {
-    const output = await this.runAsOwner(['--no-raw'], readFileSync(path));
-    const [, failure] = output.match(/^(?: *\d+\) )*((\(error\) |Invalid |Error: ).*)/m) ?? [];
+    const { password } = this.definition;
+    const login = password === '' ? [] : ['--no-auth-warning', '-a', password];
+    const output = await this.outputOf([...login, '--no-raw'], readFileSync(path));
+    const [, failure] =
+      output.match(/^(?: *\d+\) )*((\(error\) |Invalid |Error: |.*ERR).*)/m) ?? [];
     if (failure !== undefined) throw new Error(`A command in ${path} has failed: ${failure}`);
   }
 
-  /** Runs the client with the container's password. @throws {Error} When it exits with an error. */
-  async runAsOwner(args: readonly string[], input?: Buffer): Promise<string> {
-    const { password } = this.definition;
-    const login = password === '' ? [] : ['--no-auth-warning', '-a', password];
-    const { exitCode, output } = await this.runClient([...login, ...args], {}, input);
+  /** Runs the client. @throws {Error} When it exits with an error. */
+  async outputOf(args: readonly string[], input?: Buffer): Promise<string> {
+    const { exitCode, output } = await this.runClient(args, {}, input);
     if (exitCode !== 0) throw new Error(`The client has exited with code ${exitCode}: ${output}`);
     return output;
   }
@@ -160,6 +172,7 @@ export class ContainerInstance {
   stop(removes: boolean, timeoutMs = 0): Promise<void> {
     const { server } = this;
     return this.inTurn(async () => {
+      if (removes && !this.isRemoved) names.delete(this.definition.name ?? '');
       this.isRemoved ||= removes;
       for (const withdraw of this.withdrawals.splice(0)) withdraw();
       await this.signal(timeoutMs);

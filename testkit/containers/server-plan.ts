@@ -8,6 +8,7 @@ import { DEFAULT_PORT } from '../../redirect/address.js';
 import { VERSION } from '../../runtime/version.js';
 import { Config } from '../../server/config/config.js';
 import { loadConfiguration } from '../../server/config/file.js';
+import { DATA_NAMES } from '../../server/config/file-path.js';
 import { builtInNamed } from '../../server/config/module-names.js';
 import { imageParts, isUsualTag, type ServerImage, serverImage } from '../project/images.js';
 import { type ContainerDefinition, unsupported, warn } from './definition.js';
@@ -20,17 +21,21 @@ const SERVER_PROGRAM = /(^|\/)(redis|valkey|redis-stack)-server$/;
 const OF_PROCESS = /^(bind|daemonize|logfile|pidfile|protected-mode|supervised|syslog-.*)$/;
 const INPUT_FILE = /^(aclfile|tls-.*-(file|dir))$/;
 const STACK_FILE = '/redis-stack.conf';
+const LOOPBACK_ONLY = /^(-?(127\.\S+|::1|localhost)( |$))+$/;
 const USE_TOPOLOGY = "Use createCluster, createSentinel or the option replicaOf of 'valkey-ts'";
 
 export interface ContainerPlan {
   readonly plan: StartupPlan;
   /** The ports in the container; 0 if the server has no such port. */
   readonly ports: { readonly plain: number; readonly tls: number };
+  /** Whether the configuration turns protected mode on. The images have it off. */
+  readonly isProtected: boolean;
 }
 
 /** Keeps the container's ports and paths from being taken for those of this machine. */
 class ContainerConfig extends Config {
   readonly ports = { plain: DEFAULT_PORT, tls: 0 };
+  readonly ofProcess = new Map<string, string>();
   private readonly files: ContainerFiles;
 
   constructor(files: ContainerFiles) {
@@ -42,7 +47,7 @@ class ContainerConfig extends Config {
   override load(...[name, words]: Parameters<Config['load']>): void {
     const { files } = this;
     const path = words.length === 1 ? fromByteString(words[0] as string) : '';
-    if (OF_PROCESS.test(name)) return;
+    if (OF_PROCESS.test(name)) return void this.ofProcess.set(name, words.join(' ').toLowerCase());
     if (name === 'unixsocket' && path) throw unsupported(name, 'Connect to getPort()');
     if (name === 'dir' && path) {
       files.directory = files.absolute(path);
@@ -77,11 +82,44 @@ export async function containerPlan(
   const [foreign] = directives.loadmodule.find(([path = '']) => !builtInNamed(path)) ?? [];
   if (foreign !== undefined)
     throw unsupported(`the module ${foreign}`, 'Keep a real container for C modules');
+  checkReachable(config, definition);
+  const aofDirectory = config.values.appendonly ? config.path('appenddirname') : undefined;
+  if (aofDirectory !== undefined && files.isReadOnly(aofDirectory))
+    throw new Error(
+      `The server cannot append to ${files.absolute(aofDirectory)}: it is read-only.`,
+    );
+  files.gather(
+    DATA_NAMES.map((name) => config.path(name)),
+    aofDirectory,
+  );
   const isTemporary = !files.isShared('.');
   const sourceDir = isTemporary && files.has('.') ? files.hostPath('.') : undefined;
   config.moveData(files.hostPath('.'));
   const settings = { config, isTemporary, parameters, sourceDir };
-  return { plan: await planOfFile({ modules }, settings, directives), ports: config.ports };
+  const plan = await planOfFile({ modules }, settings, directives);
+  return {
+    plan,
+    ports: config.ports,
+    isProtected: config.ofProcess.get('protected-mode') === 'yes',
+  };
+}
+
+/** @throws {Error} When a real container would end, never count as ready, or accept no client of the suite. */
+function checkReachable(
+  { ofProcess, values }: ContainerConfig,
+  { waitsForLog }: ContainerDefinition,
+): void {
+  if (ofProcess.get('daemonize') === 'yes')
+    throw new Error('A container ends when its server detaches. Set daemonize no.');
+  if (LOOPBACK_ONLY.test(ofProcess.get('bind') ?? ''))
+    throw new Error('No client outside a container reaches its loopback address. Remove bind.');
+  const hasLogFile = !/^(\/dev\/std(out|err)|\/proc\/\w+\/fd\/[12]|)$/.test(
+    ofProcess.get('logfile') ?? '',
+  );
+  if (waitsForLog && (hasLogFile || /warning|nothing/.test(values.loglevel)))
+    throw new Error(
+      `testcontainers waits for the message "Ready to accept connections", which ${hasLogFile ? 'logfile' : 'loglevel'} hides. Remove that setting, or use withWaitStrategy.`,
+    );
 }
 
 function imageOf(image: string): ServerImage {
@@ -101,7 +139,7 @@ function imageOf(image: string): ServerImage {
 
 /** The arguments of the server: those of the command, of the image's variables, and of the other methods. */
 function argumentsOf(definition: ContainerDefinition, files: ContainerFiles): string[] {
-  const { command, password, persistence, username } = definition;
+  const { command, image, password, persistence, product, username } = definition;
   const [program = ''] = command;
   const hasProgram = SERVER_PROGRAM.test(program);
   if (command.length > 0 && !hasProgram && !/^-|\.conf$/.test(program))
@@ -109,15 +147,34 @@ function argumentsOf(definition: ContainerDefinition, files: ContainerFiles): st
       `the command ${program.split(' ')[0]}`,
       "Give withCommand the server and its arguments as separate words, such as ['redis-server', '--maxmemory', '1mb']",
     );
+  if (product === 'valkey') checkProgram(image, 'valkey-server');
+  checkProgram(image, program);
   if (username !== '' && password === '') throw new Error('withUsername needs withPassword.');
+  const isStack = imageParts(image).name.startsWith('redis-stack');
+  if (command.length > 0 && (isStack || product === 'valkey'))
+    warn(
+      `withCommand has no effect on ${isStack ? 'Redis Stack' : 'a ValkeyContainer'} in testcontainers, unlike here`,
+    );
+  const flags = flagsInVariables(definition)?.match(/\S+/g) ?? [];
+  // Each is read as a line of configuration, as in testcontainers: a blank or a quote in the password can break it.
+  const ofMethods = [
+    password && `--requirepass ${product === 'valkey' ? `"${password}"` : password}`,
+    username && `--user "${username}" on >${password} ~* +@all`,
+    ...(persistence && ['--save 1 1', '--appendonly yes']),
+  ].filter(Boolean);
   return [
-    ...(command.length === 0 && files.has(STACK_FILE) ? [STACK_FILE] : []),
+    ...(isStack && command.length === 0 && files.has(STACK_FILE) ? [STACK_FILE] : []),
     ...command.slice(hasProgram ? 1 : 0),
-    ...(flagsInVariables(definition)?.match(/\S+/g) ?? []),
-    ...(password === '' ? [] : ['--requirepass', password]),
-    ...(username === '' ? [] : ['--user', username, 'on', `>${password}`, '~*', '&*', '+@all']),
-    ...(persistence === undefined ? [] : ['--save', '1 1', '--appendonly', 'yes']),
+    ...(isStack
+      ? ['--protected-mode no', '--daemonize no', ...flags, ...ofMethods]
+      : [...ofMethods, ...flags]),
   ];
+}
+
+/** Valkey's images also have their programs under the names of Redis. @throws {Error} In the reverse case. */
+export function checkProgram(image: string, program: string): void {
+  if (/(^|\/)valkey-/.test(program) && !imageParts(image).name.startsWith('valkey'))
+    throw new Error(`The image ${image} has no program ${program}.`);
 }
 
 /** Other variables mean nothing to the server in a container either. */

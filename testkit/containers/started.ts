@@ -5,6 +5,7 @@ import type {
   ContainerFile,
   ContainerOutput,
   ContainerTexts,
+  ExposedPort,
   StoppedContainer,
 } from '../../api/testcontainers.js';
 import type { ValkeyServer } from '../../in-process/index.js';
@@ -13,6 +14,7 @@ import { DEFAULT_PORT } from '../../redirect/address.js';
 import type { Clock } from '../../runtime/clock.js';
 import { NO_NETWORK, unsupported } from './definition.js';
 import type { ContainerInstance } from './instance.js';
+import { checkProgram } from './server-plan.js';
 
 const CLIENT = /(^|\/)(redis|valkey)-cli$/;
 const COPY_EARLIER =
@@ -37,17 +39,29 @@ export class StartedContainer<C extends Clock = Clock> {
   }
 
   getFirstMappedPort(): number {
-    return this.getMappedPort([...this.instance.ports.keys()][0] ?? DEFAULT_PORT);
+    return this.getMappedPort(
+      this.exposed().find((port) => this.instance.ports.has(port)) ?? DEFAULT_PORT,
+    );
   }
 
   getMappedPort(port: number | `${number}/${'tcp' | 'udp'}`, protocol = 'tcp'): number {
     const { ports } = this.instance;
     const [number, kind = protocol] = `${port}`.toLowerCase().split('/');
+    if (!this.exposed().includes(Number(number)))
+      throw new Error(
+        `Port ${number} of the container is not exposed. Add it with withExposedPorts.`,
+      );
     const mapped = kind.toLowerCase() === 'tcp' ? ports.get(Number(number)) : undefined;
     if (mapped !== undefined) return mapped;
     throw new Error(
       `Nothing listens on port ${number}/${kind} of the container. Its server has ${[...ports.keys()].join(' and ')}.`,
     );
+  }
+
+  private exposed(): number[] {
+    const numberOf = (port: ExposedPort): number =>
+      typeof port === 'object' ? port.container : Number.parseInt(`${port}`, 10);
+    return [DEFAULT_PORT, ...this.instance.definition.ports.map(numberOf)];
   }
 
   getPassword(): string {
@@ -81,19 +95,25 @@ export class StartedContainer<C extends Clock = Clock> {
   }
 
   async executeCliCmd(command: string, args: string[] = []): Promise<string> {
-    return this.instance.runAsOwner([...wordsOf(command), ...args]);
+    // testcontainers passes the option and the password as one argument, which the client rejects.
+    if (this.getPassword() !== '')
+      throw new Error(
+        "executeCliCmd fails with a password, as in testcontainers. Use exec(['redis-cli', '-a', password, …]), or container.server.call.",
+      );
+    return this.instance.outputOf([command, ...args]);
   }
 
   async exec(
     command: string | string[],
     options: { env?: ContainerTexts; user?: string; workingDir?: string } = {},
   ): Promise<ContainerOutput> {
-    const [program = '', ...args] = typeof command === 'string' ? wordsOf(command) : command;
+    const [program = '', ...args] = typeof command === 'string' ? command.split(' ') : command;
     if (!CLIENT.test(program))
       throw unsupported(
         `exec of '${program}'`,
         'Run redis-cli or valkey-cli without a shell, or use container.server',
       );
+    checkProgram(this.instance.definition.image, program);
     if (options.workingDir !== undefined && args.includes('--eval'))
       throw unsupported('workingDir with --eval', 'Omit it, and give the absolute path');
     return this.instance.runClient(args, options.env ?? {});
@@ -158,8 +178,4 @@ export class StartedContainer<C extends Clock = Clock> {
   async copyArchiveFromContainer(_path: string): Promise<NodeJS.ReadableStream> {
     throw unsupported('copyArchiveFromContainer', READ_DATA);
   }
-}
-
-function wordsOf(text: string): string[] {
-  return text.match(/\S+/g) ?? [];
 }

@@ -30,6 +30,7 @@ export class RedisContainer<C extends Clock = Clock> extends ContainerBuilder {
 export class ValkeyContainer<C extends Clock = Clock> extends ContainerBuilder {
   constructor(image = 'valkey/valkey:8.0') {
     super(image);
+    this.definition.product = 'valkey';
   }
 
   withUsername(username: string): this {

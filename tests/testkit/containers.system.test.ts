@@ -1,4 +1,5 @@
 /** `valkey-ts/testcontainers`, in the process that starts the containers. */
+import { hash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -19,7 +20,8 @@ import { freePort } from '../helpers/ports.js';
 import { temporaryFolder } from '../helpers/program.js';
 
 const valkey = () => new ValkeyContainer('valkey/valkey:9.1');
-const withArguments = (...args: string[]) => valkey().withCommand(['valkey-server', ...args]);
+const withArguments = (...args: string[]) =>
+  new RedisContainer('valkey/valkey:9.1').withCommand(['valkey-server', ...args]);
 
 async function start(t: Test, builder = valkey()) {
   const container = await builder.start();
@@ -33,10 +35,11 @@ const setting = async ({ server }, name: string) => (await server.call('CONFIG',
 const BEFORE_STARTUP = {
   honoured: `start withAutoCleanup withAutoRemove withBindMounts withCommand withCopyContentToContainer
     withCopyDirectoriesToContainer withCopyFilesToContainer withEnvironment withExposedPorts withHostname withInitialData
-    withLabels withLogConsumer withName withPassword withPersistence withReuse withTmpFs withUsername withWorkingDir`,
+    withLabels withLogConsumer withName withPassword withPersistence withReuse withTmpFs withUsername withWaitStrategy
+    withWorkingDir`,
   idle: `withAddedCapabilities withCopyToContainerOptions withDefaultLogDriver withDroppedCapabilities withHealthCheck
     withIpcMode withPlatform withPrivilegedMode withPullPolicy withResourcesQuota withSecurityOpt withSharedMemorySize
-    withStartupTimeout withUlimits withUser withWaitStrategy`,
+    withStartupTimeout withUlimits withUser`,
   rejected: `withCopyArchivesToContainer withEntrypoint withExtraHosts withNetwork withNetworkAliases withNetworkMode`,
 };
 const AFTER_STARTUP = {
@@ -127,18 +130,140 @@ t.test('an image of an unknown version starts as in `init`, and both say so', as
 });
 
 t.test('a client logs in with the URL, whatever the characters', async (t) => {
-  const password = '--p@ss/ "wörd"';
+  const password = '--p@ss/:#wörd';
   const container = await start(t, valkey().withUsername('ada').withPassword(password));
   const client = kept(t, new Redis(container.getConnectionUrl()));
   t.equal(await client.acl('WHOAMI'), 'ada');
-  t.equal(await client.publish('news', 'x'), 0);
+  await t.rejects(client.publish('news', 'x'), /NOPERM/);
   t.strictSame([container.getUsername(), container.getPassword()], ['ada', password]);
-  t.equal(await container.executeCliCmd('set', ['k', 'a b']), 'OK\n');
-  t.equal(await client.get('k'), 'a b');
+  await client.set('k', 'a b');
   t.match((await container.exec('valkey-cli get k')).output, /^NOAUTH/);
   const env = { REDISCLI_AUTH: password };
   t.equal((await container.exec('valkey-cli get k', { env })).stdout, 'a b\n');
   await t.rejects(valkey().withUsername('ada').start(), /withUsername needs withPassword/);
+});
+
+t.test('the password and the user are read as lines of configuration', async (t) => {
+  const rulesOf = async (builder) => {
+    const container = await builder.start().catch(() => null);
+    const rules = await container?.server.call('ACL', 'LIST');
+    await container?.stop();
+    return rules?.map((line) => line.replace(/ sanitize-payload/, '')) ?? 'no start';
+  };
+  const user = (name: string, password: string, channels: string) =>
+    `user ${name} on #${hash('sha256', password)} ~* ${channels} +@all`;
+  const flags = { VALKEY_EXTRA_FLAGS: '--requirepass later' };
+  for (const [builder, rules] of [
+    [valkey().withPassword('a b'), [user('default', 'a b', '&*')]],
+    [valkey().withPassword('a"b'), 'no start'],
+    [valkey().withPassword('a b').withUsername('ada'), 'no start'],
+    [withArguments().withPassword('a b'), 'no start'],
+    [valkey().withPassword('p').withUsername('default'), [user('default', 'p', 'resetchannels')]],
+    [
+      valkey().withPassword('p').withUsername('ada'),
+      [user('ada', 'p', 'resetchannels'), user('default', 'p', '&*')],
+    ],
+    [valkey().withPassword('p').withEnvironment(flags), [user('default', 'later', '&*')]],
+  ] as const)
+    t.strictSame(await rulesOf(builder), rules);
+});
+
+t.test('what fails with a real container fails', async (t) => {
+  const source = temporaryFolder(t);
+  const readOnly = [{ source, target: '/data', mode: 'ro' as const }];
+  writeFileSync(join(source, 'a.conf'), 'hz 20');
+  const configured = () =>
+    withArguments('/etc/a/a.conf').withBindMounts([{ source, target: '/etc/a' }]);
+  for (const [builder, message] of [
+    [new ValkeyContainer('redis:7'), /redis:7 has no program valkey-server/],
+    [new RedisContainer('redis:7').withCommand(['valkey-server']), /no program valkey-server/],
+    [withArguments('--daemonize', 'yes'), /Set daemonize no/],
+    [withArguments('--bind', '127.0.0.1', '-::1'), /Remove bind/],
+    [withArguments('--protected-mode', 'yes'), /Set protected-mode no/],
+    [withArguments('--logfile', 'a.log'), /which logfile hides/],
+    [withArguments('--loglevel', 'warning'), /which loglevel hides/],
+    [
+      withArguments('--appendonly', 'yes').withBindMounts(readOnly),
+      /appendonlydir: it is read-only/,
+    ],
+    [
+      valkey()
+        .withBindMounts(readOnly)
+        .withCopyContentToContainer([{ content: '', target: '/data/a' }]),
+      /copy to \/data\/a/,
+    ],
+    [configured().withBindMounts([]), /has no \/etc\/a\/a\.conf/],
+    [configured().withPersistence(source), /has no \/etc\/a\/a\.conf/],
+    [valkey().withPersistence('./data'), /absolute path, not \.\/data/],
+    [valkey().withBindMounts([{ source, target: 'data' }]), /absolute path, not data/],
+    [valkey().withWorkingDir('srv'), /absolute path, not srv/],
+    [valkey().withPersistence(source).withTmpFs({ '/data/': 'rw' }), /two mounts at \/data/],
+  ] as const)
+    await t.rejects(start(t, builder), message);
+  t.throws(() => valkey().withExposedPorts('6379:6379'), /a port, such as/);
+  t.throws(() => valkey().withName('my cache'), /a name of two or more/);
+  for (const builder of [
+    withArguments('--bind', '127.0.0.1', '0.0.0.0', '--logfile', '', '--daemonize', 'no'),
+    withArguments('--protected-mode', 'yes').withPassword('p'),
+    withArguments('--loglevel', 'warning').withWaitStrategy({}),
+    valkey().withPersistence('').withInitialData(''),
+  ])
+    t.equal(await setting(await start(t, builder), 'appendonly'), 'no');
+});
+
+t.test('the client fails where that of a real container does', async (t) => {
+  const container = await start(t, new RedisContainer('redis:7'));
+  t.equal(await container.executeCliCmd('set', ['k', 'a b']), 'OK\n');
+  t.match(await container.executeCliCmd('get k'), /^ERR unknown command 'get k'/);
+  t.match((await container.exec('redis-cli get  k')).output, /^ERR wrong number/);
+  await t.rejects(container.exec('valkey-cli ping'), /no program valkey-cli/);
+  const locked = await start(t, valkey().withPassword('p'));
+  await t.rejects(locked.executeCliCmd('ping'), /fails with a password.*Use exec/);
+});
+
+t.test('a command that testcontainers would discard is reported', async (t) => {
+  const warnings = t.capture(process, 'emitWarning');
+  await start(t, withArguments('--hz', '20'));
+  t.strictSame(warnings(), []);
+  t.equal(await setting(await start(t, valkey().withCommand(['--hz', '20'])), 'hz'), '20');
+  t.match(
+    warnings()[0].args[0],
+    /withCommand has no effect on a ValkeyContainer in testcontainers/,
+  );
+});
+
+t.test('a name belongs to one container until that is removed', async (t) => {
+  const named = () => valkey().withName('only');
+  await t.rejects(named().withInitialData('missing.redis').start(), /ENOENT/);
+  const first = await named().start();
+  await first.stop({ remove: false });
+  await t.rejects(start(t, named()), /The name only is in use/);
+  await first.stop();
+  t.equal((await start(t, named())).getName(), '/only');
+});
+
+t.test('a single data file is loaded, whether it is mounted or copied', async (t) => {
+  const directory = temporaryFolder(t);
+  const writer = await valkey().withPersistence(directory).start();
+  await writer.server.call('SET', 'k', 'v');
+  await writer.stop({ timeout: 1000 });
+  const dump = [{ source: join(directory, 'dump.rdb'), target: '/data/dump.rdb' }];
+  const volume = () => ({ source: temporaryFolder(t), target: '/data' });
+  for (const builder of [
+    valkey().withBindMounts(dump),
+    withArguments('--dir', '/db', '--dbfilename', 'a').withBindMounts([
+      { ...dump[0], target: '/db/a' },
+    ]),
+    valkey().withCopyFilesToContainer(dump),
+    valkey().withCopyFilesToContainer(dump).withBindMounts([volume()]),
+  ])
+    t.strictSame((await start(t, builder)).server.dump(), { k: 'v' });
+  const aof = [{ source: join(directory, 'appendonlydir'), target: '/data/appendonlydir' }];
+  for (const builder of [
+    valkey().withBindMounts([volume(), ...dump]),
+    withArguments('--appendonly', 'yes').withBindMounts(aof),
+  ])
+    await t.rejects(start(t, builder), /a separate mount at \/data\/.*Mount only \/data/);
 });
 
 t.test('ports and names', async (t) => {
@@ -157,8 +282,10 @@ t.test('ports and names', async (t) => {
   );
   t.throws(() => one.getMappedPort(8001), /Nothing listens on port 8001\/tcp/);
   t.throws(() => one.getMappedPort(6379, 'udp'), /6379\/udp/);
-  await t.rejects(builder.start(), /EADDRINUSE|in use/);
-  const moved = await start(t, withArguments('--port', `${host}`));
+  await t.rejects(builder.withName('other').start(), /EADDRINUSE|[Aa]ddress.* in use/);
+  const moved = await start(t, withArguments('--port', `${host}`).withExposedPorts(host));
+  const hidden = await start(t, withArguments('--port', '7000'));
+  t.throws(() => hidden.getMappedPort(7000), /7000 of the container is not exposed/);
   t.strictSame([moved.getMappedPort(host) === host, moved.getId() === one.getId()], [false, false]);
 });
 
@@ -174,6 +301,7 @@ t.test(
       t,
       withArguments('main.conf', '--maxmemory', '9mb', '--loadmodule', '/usr/lib/valkey/libjson.so')
         .withWorkingDir('/srv')
+        .withWaitStrategy({})
         .withEnvironment({ VALKEY_EXTRA_FLAGS: '--hz 20', TZ: 'UTC' })
         .withCopyContentToContainer([{ content: Readable.from([main]), target: '/srv/main.conf' }])
         .withCopyDirectoriesToContainer([{ source: directory, target: '/etc/more' }])
@@ -217,7 +345,10 @@ t.test('what cannot be honoured is an error', async (t) => {
     [withArguments('--unixsocket', '/a.sock'), /unixsocket\. Connect to getPort/],
     [withArguments('-'), /standard input/],
     [withArguments('/a.conf').withCopyContentToContainer(pattern), /include with a pattern/],
-    [valkey().withCommand(['sh', '-c', 'valkey-server']), /the command sh\. Give withCommand/],
+    [
+      withArguments().withCommand(['sh', '-c', 'valkey-server']),
+      /the command sh\. Give withCommand/,
+    ],
     [valkey().withInitialData('missing.redis'), /ENOENT.*missing\.redis/],
     [new RedisContainer('bitnami/redis').withEnvironment({ REDIS_PASSWORD: 'x' }), /withPassword/],
     [new WithCallback(), /containerStarted\. Override start/],
@@ -295,7 +426,7 @@ t.test('a restart forgets what was set at run time', async (t) => {
 });
 
 t.test('a stopped container can be restarted or reused, unless it was removed', async (t) => {
-  const define = () => valkey().withName('shared').withReuse();
+  const define = () => valkey().withLabels({ use: 'shared' }).withReuse();
   const [first, second] = await Promise.all([
     define().withAutoRemove(false).start(),
     define().start(),
@@ -320,8 +451,7 @@ t.test('a directory keeps the data for the next container, unless it is read-onl
   await first.server.call('SET', 'k', 'v');
   await first.stop({ timeout: 1000 });
   t.strictSame(readdirSync(source).sort(), ['appendonlydir', 'dump.rdb']);
-  const mounted = (mode) =>
-    withArguments('--appendonly', 'yes').withBindMounts([{ source, target: '/data', mode }]);
+  const mounted = (mode) => valkey().withBindMounts([{ source, target: '/data', mode }]);
   for (const [mode, count] of [
     ['ro', 1],
     ['rw', 1],
@@ -332,9 +462,9 @@ t.test('a directory keeps the data for the next container, unless it is read-onl
       [container.server.dump().k, await container.server.call('INCR', 'n')],
       ['v', count],
     );
-    await container.stop();
+    await container.stop({ timeout: 1000 });
   }
-  const last = await valkey().withPersistence(source).start();
+  const last = await mounted('rw').start();
   rmSync(source, { recursive: true });
   await last.stop({ timeout: 1000 });
   t.ok(last.server.isDown, 'it stops although it cannot save');
@@ -352,6 +482,7 @@ t.test('a failed command of the initial data rejects `start`', async (t) => {
   const file = join(temporaryFolder(t), 'data.redis');
   for (const [commands, reason] of [
     ['NOTHING\nINCR n', /data\.redis has failed: .*unknown command 'NOTHING'/],
+    ['SET a ERROR\nGET a', /data\.redis has failed: "ERROR"/],
     ['SET a "b', /data\.redis has failed: Invalid argument/],
     ['MULTI\nSET a b\nINCR a\nEXEC', /data\.redis has failed: .*not an integer/],
   ]) {
