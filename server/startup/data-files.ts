@@ -56,14 +56,21 @@ export function claimDataFiles({ aof, context, rdbSave }: Server, isReplica: boo
  * its port. That file stays the port's.
  *
  * @param hasName - Whether `dbfilename` is set.
- * @throws {StartRefused} When either file may be meant.
+ * @throws {StartRefused} When either file may be meant, or the disk does not say whether the port has one.
  */
 export function findFileOfPort({ context: { config, disk, log } }: Server, hasName: boolean): void {
   const [dir, { appendonly, dbfilename, port, tlsPort }] = [config.path('dir'), config.values];
   const name = `dump-${port || tlsPort}.rdb`;
   const path = join(dir, name);
+  try {
+    if (!config.isDefault('dbfilename') || disk.stat(path) === null) return;
+  } catch (cause) {
+    throw new StartRefused(
+      `Can't tell whether this port has its own file, ${path}: ${systemErrorText(cause)}. To load ${dbfilename} in any case, start with --dir.`,
+      { cause },
+    );
+  }
   // Loading reports what cannot be read.
-  if (!config.isDefault('dbfilename') || !orElse(null, () => disk.stat(path))) return;
   const isEmpty = orElse(null, () => headOf(disk, path))?.isEmpty === true;
   if (hasName && isEmpty) return;
   const usual = orElse(null, () => storedData(disk, dir, config));
