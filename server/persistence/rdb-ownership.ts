@@ -86,7 +86,11 @@ export class RdbOwnership {
   staysInMemory(): boolean {
     const obstacle = this.context.isReplica ? this.obstacle() : undefined;
     if (obstacle === undefined) return false;
-    this.context.log.warning(`This replica serves from memory, and does not save. ${obstacle}`);
+    const { config, log } = this.context;
+    const state = config.values.appendonly
+      ? 'keeps its data only in its AOF'
+      : 'serves from memory, and does not save';
+    log.warning(`This replica ${state}. ${obstacle}`);
     return true;
   }
 

@@ -80,6 +80,23 @@ for (const [name, config] of Object.entries({ snapshots: {}, 'an AOF': { appendo
   });
 }
 
+t.test('a replica that appends does not claim to serve from memory', async (t) => {
+  const { dir, replica: settings, startPrimary } = await pair(t);
+  const [primary, replica] = [await startPrimary(), await start(t, dir, settings)];
+  await inSync(replica);
+  await replica.ask('CONFIG', 'SET', 'appendonly', 'yes', 'save', '1 1');
+  await primary.ask('SET', 'new', '1');
+  const latest = () =>
+    replica
+      .log()
+      .split('Saving...')[1]
+      ?.match(/This replica .*/)?.[0];
+  await until(latest);
+  t.match(latest(), /^This replica keeps its data only in its AOF\. Can't use .*dump\.rdb/);
+  const appended = join(dir, 'appendonlydir');
+  await until(() => readdirSync(appended).some((name) => name.endsWith('.manifest')));
+});
+
 t.test('a replica that is behind never replaces the file of its primary', async (t) => {
   const { dir, replica: settings, startPrimary } = await pair(t);
   const [primary, replica] = [await startPrimary(), await start(t, dir, settings)];
