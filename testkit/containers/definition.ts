@@ -42,13 +42,5 @@ export function unsupported(what: string, alternative: string): Error {
   return new Error(`valkey-ts/testcontainers does not support ${what}. ${alternative}.`);
 }
 
-const warned = new Set<string>();
-
-/** For a difference from the real container. Each is reported once. */
-export function warn(text: string): void {
-  if (!warned.has(text)) process.emitWarning(text, 'ValkeyWarning');
-  warned.add(text);
-}
-
 export const NO_NETWORK =
   "The server is in no Docker network. Connect to getHost() and getPort(); for other containers, call testcontainers' exposeHostPorts";

@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import type { ContainerMount } from '../../api/testcontainers.js';
 import { PrivateDisk } from '../../in-process/private-disk.js';
 import { isBytes } from '../../runtime/checks.js';
+import { isWithin } from '../project/images.js';
 import { type ContainerDefinition, unsupported } from './definition.js';
 
 /** The directory of the images' volume. */
@@ -13,10 +14,6 @@ export const DATA_DIRECTORY = '/data';
 /** The name of a volume. A directory of that name stands for it. */
 const VOLUME = /^[a-z\d][\w.-]+$/i;
 const COPY = { dereference: true, recursive: true };
-
-export function isWithin(directory: string, path: string): boolean {
-  return !posix.relative(directory, path).startsWith('..');
-}
 
 export class ContainerFiles {
   /** Where relative paths start. The parameter `dir` changes it. */

@@ -9,9 +9,10 @@ import { addressGuard } from '../../redirect/address-guard.js';
 import { StartupFailure } from '../../runtime/failures.js';
 import { ownError } from '../../runtime/own-error.js';
 import { unref } from '../linger.js';
+import { isWithin } from '../project/images.js';
 import { runClient } from './client.js';
 import { type ContainerDefinition, unsupported } from './definition.js';
-import { ContainerFiles, isWithin } from './files.js';
+import { ContainerFiles } from './files.js';
 import { ContainerLog } from './log.js';
 import { type ContainerPlan, containerPlan } from './server-plan.js';
 
@@ -19,6 +20,12 @@ import { type ContainerPlan, containerPlan } from './server-plan.js';
 const reusable = new Map<ContainerDefinition, Promise<ContainerInstance>>();
 /** The names of the containers that have not been removed. */
 const names = new Set<string>();
+const warned = new Set<string>();
+
+function warnOnce(text: string): void {
+  if (!warned.has(text)) process.emitWarning(text, 'ValkeyWarning');
+  warned.add(text);
+}
 
 export class ContainerInstance {
   readonly id = randomBytes(32).toString('hex');
@@ -61,7 +68,7 @@ export class ContainerInstance {
     let instance: ContainerInstance | undefined;
     try {
       await files.add(definition.copies);
-      const planned = await containerPlan(definition, files);
+      const planned = await containerPlan(definition, files, warnOnce);
       instance = new ContainerInstance(definition, files, log, planned);
       await instance.begin(planned);
       return instance;

@@ -11,7 +11,7 @@ import { loadConfiguration } from '../../server/config/file.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
 import { builtInNamed } from '../../server/config/module-names.js';
 import { imageParts, isUsualTag, type ServerImage, serverImage } from '../project/images.js';
-import { type ContainerDefinition, unsupported, warn } from './definition.js';
+import { type ContainerDefinition, unsupported } from './definition.js';
 import type { ContainerFiles } from './files.js';
 
 /** Those on Docker Hub, without a digest. */
@@ -23,6 +23,9 @@ const INPUT_FILE = /^(aclfile|tls-.*-(file|dir))$/;
 const STACK_FILE = '/redis-stack.conf';
 const LOOPBACK_ONLY = /^(-?(127\.\S+|::1|localhost)( |$))+$/;
 const USE_TOPOLOGY = "Use createCluster, createSentinel or the option replicaOf of 'valkey-ts'";
+
+/** Reports a difference from the real container. */
+type Warn = (text: string) => void;
 
 export interface ContainerPlan {
   readonly plan: StartupPlan;
@@ -64,11 +67,13 @@ class ContainerConfig extends Config {
 export async function containerPlan(
   definition: ContainerDefinition,
   files: ContainerFiles,
+  warn: Warn,
 ): Promise<ContainerPlan> {
-  const { emulate, modules } = imageOf(definition.image);
+  const { emulate, modules, note } = imageOf(definition.image);
+  if (note !== undefined) warn(`A container of ${definition.image}: ${note}`);
   const config = new ContainerConfig(files);
   config.override('emulate', emulate);
-  const args = argumentsOf(definition, files).map(byteString);
+  const args = argumentsOf(definition, files, warn).map(byteString);
   const { directives, parameters, shardLines } = loadConfiguration(config, args, {
     version: VERSION,
     texts: Object.assign(new Map(), { get: (path: string) => configurationAt(path, files) }),
@@ -133,12 +138,11 @@ function imageOf(image: string): ServerImage {
   if (/-(cluster|sentinel)$/.test(name)) throw unsupported(`the image ${image}`, USE_TOPOLOGY);
   if (OFFICIAL_IMAGE.test(image) && !isUsualTag(tag))
     throw new Error(`The image ${name} has no tag ${tag}. Use a version, or latest.`);
-  if (found.note !== undefined) warn(`A container of ${image}: ${found.note}`);
   return found;
 }
 
 /** The arguments of the server: those of the command, of the image's variables, and of the other methods. */
-function argumentsOf(definition: ContainerDefinition, files: ContainerFiles): string[] {
+function argumentsOf(definition: ContainerDefinition, files: ContainerFiles, warn: Warn): string[] {
   const { command, image, password, persistence, product, username } = definition;
   const [program = ''] = command;
   const hasProgram = SERVER_PROGRAM.test(program);

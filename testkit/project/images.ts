@@ -1,5 +1,6 @@
 /** What an image starts as, in `init` and in the classes of testcontainers. */
 
+import { posix } from 'node:path';
 import { UNKNOWN } from '../../persistence/project/env-syntax.js';
 import {
   BUILT_IN_MODULES,
@@ -33,6 +34,11 @@ const CURRENT_BUNDLE = 'valkey@9.2';
 const USUAL_TAG =
   /^(v?\d+(\.\d+)*|latest|edge|unstable|alpine[\d.]*|buster|bullseye|bookworm|trixie|forky|duke|)(-.+)?$/;
 const NO_VERSION = 'its image names no server version, so the newest is used';
+
+/** For absolute paths in an image. A directory is within itself. */
+export function isWithin(directory: string, path: string): boolean {
+  return !posix.relative(directory, path).startsWith('..');
+}
 
 /** Splits `registry:5000/owner/name:tag@digest`. */
 export function imageParts(image: string) {
