@@ -22,6 +22,8 @@ const PREFIX = /^(exec|env|export|then|else|do|tini|dumb-init|--|\{|\w+=.*)$/s;
 export const WRAPPER = /(^|\/)(gosu|su-exec|setpriv|nohup|tini|dumb-init)$|\.sh$/;
 /** The scripts that the server's images put before their command. */
 const ENTRYPOINT = /docker-entrypoint\.sh$|^\/opt\/bitnami\/\S+\/entrypoint\.sh$/;
+/** The usual names of an RDB file, and of the parts of an AOF. */
+export const DATA_FILE = /\.(rdb|aof)(\.\w+)?$|(^|[/\\])appendonlydir\/?$/;
 const MAX_SCRIPTS = 16;
 const MAX_SCRIPT_LENGTH = 50_000;
 
@@ -33,11 +35,11 @@ export class ServiceContainer {
   readonly commands: string[][] = [];
   /** What the image's entrypoint has started, and the variables that it saw. Undefined if it does not run. */
   entered: { words: readonly string[]; variables: ReadonlyMap<string, string> } | undefined;
-  readonly mounts: readonly Mount[];
+  readonly mounts: Mount[];
+  readonly directory: string;
   /** The texts that its servers read as an ACL file. */
   readonly aclTexts = new Set<string>();
   private readonly written = new Map<string, string>();
-  private readonly directory: string;
   private scripts = 0;
 
   constructor(service: ComposeService) {
@@ -101,7 +103,7 @@ export class ServiceContainer {
     const operands = args.filter((word) => !/^(-\w+|pipefail)$/.test(word));
     const [first = '', second = ''] = operands;
     if (program === 'for') this.variables.set(first, UNKNOWN);
-    if (program === 'cp') this.write(second, this.read(first));
+    if (program === 'cp') this.copy(first, second);
     if (output) this.write(output.path, input ?? this.outputOf(program, args), output.appends);
     const script = path.endsWith('.sh')
       ? (this.read(path) ?? this.read(`/usr/local/bin/${path}`))
@@ -161,6 +163,16 @@ export class ServiceContainer {
     return text && program === 'envsubst'
       ? interpolate(text, (name) => this.variables.get(name))
       : text;
+  }
+
+  /** A data file is not read: it may be large. */
+  private copy(source: string, path: string): void {
+    const isIntoDirectory =
+      path.endsWith('/') || posix.resolve(this.directory, path) === this.directory;
+    const name = isIntoDirectory && posix.extname(source) ? posix.basename(source) : '';
+    const target = posix.resolve(this.directory, path, name);
+    this.mounts.push({ target, isCopy: true });
+    if (!DATA_FILE.test(source) && !DATA_FILE.test(path)) this.write(path, this.read(source));
   }
 
   private write(path: string, text: string | undefined, appends = false): void {

@@ -1,7 +1,9 @@
 /** Reads what the Dockerfile of a service adds to its base image. */
+import { existsSync } from 'node:fs';
 import { basename, posix, resolve } from 'node:path';
 import { interpolate } from '../../persistence/project/env-syntax.js';
 import { isFile } from '../../persistence/project/small-files.js';
+import { expandGlob } from '../../server/config/path-glob.js';
 import type { ComposeService, Mount } from './service.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';
 
@@ -19,6 +21,9 @@ export interface Dockerfile {
   readonly variables: Map<string, string>;
   readonly mounts: Mount[];
 }
+
+const FLAGS = /^(--\S+\s+)+/;
+const ARCHIVE = /\.(tar(\.\w+)?|tgz)$/;
 
 type Instruction = readonly [name: string, text: string];
 
@@ -70,7 +75,7 @@ function instructionsOf(service: ComposeService, context: string): Instruction[]
 /** Without the flags. A dollar sign is literal in single quotes and after a backslash. */
 function wordsOf(text: string, lookUp: (name: string) => string | undefined): string[] {
   const escaped = text
-    .replace(/^(--\S+\s+)+/, '')
+    .replace(FLAGS, '')
     .replace(/"(?:\\.|[^"\\])*"|'[^']*'|\\./g, (part) =>
       part.replace(part.startsWith("'") ? /\$/g : /\\\$/g, () => '$$'),
     );
@@ -98,15 +103,27 @@ function apply(
       ? words.map((word) => word.split(/=(.*)/))
       : [[first, others.join(' ')]];
     for (const [key = '', value = ''] of pairs) stage.variables.set(key, value);
-  } else if ((name === 'COPY' || name === 'ADD') && !text.includes('--from=')) {
-    const paths = listOf(text) ?? words;
-    const target = inImage(paths.pop());
-    // The target is either the copy itself or its directory.
-    for (const source of paths.map((path) => resolve(context, `./${path}`)))
-      stage.mounts.push(
-        { source, target },
-        { source, target: posix.join(target, basename(source)) },
-      );
+  } else if (name === 'COPY' || name === 'ADD') {
+    const paths = listOf(text.replace(FLAGS, '')) ?? words;
+    const given = paths.pop() ?? '';
+    const target = inImage(given);
+    const isDirectory = given.endsWith('/') || target === inImage('.');
+    for (const path of paths) {
+      const isUnpacked = name === 'ADD' && ARCHIVE.test(path);
+      const isLocal = !isUnpacked && !text.includes('--from=') && !path.includes('://');
+      const pattern = resolve(context, `./${path}`);
+      const matches = isLocal && /[*?[]/.test(path) ? expandGlob(pattern, () => {}) : [];
+      for (const source of matches.length > 0 ? matches : [pattern]) {
+        // A URL's query may have a token.
+        const inner = posix.join(target, basename(source).replace(/\?.*/, ''));
+        const isOneFile =
+          isLocal && existsSync(source) ? isFile(source) : !isUnpacked && /\.\w+$/.test(inner);
+        // The image may have a directory at the target.
+        const targets = isOneFile ? (isDirectory ? [inner] : [target, inner]) : [target];
+        for (const one of targets)
+          stage.mounts.push({ target: one, isCopy: true, ...(isLocal && { source }) });
+      }
+    }
   }
 }
 

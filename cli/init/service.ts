@@ -35,6 +35,8 @@ export interface Mount {
   readonly target: string;
   readonly source?: string;
   readonly content?: string;
+  /** Set if a Dockerfile or a script puts it there. */
+  readonly isCopy?: boolean;
 }
 
 /** Values are interpolated when they are read, so variables that do not concern the server need not be set. */

@@ -4,6 +4,7 @@ import { UNKNOWN } from '../../persistence/project/env-syntax.js';
 import { orElse } from '../../runtime/probes.js';
 import { ComposeProject } from './compose-project.js';
 import { ServiceContainer } from './container.js';
+import { noteDataFiles } from './data-files.js';
 import { entriesOf, type ServerEntry } from './entries.js';
 import { nodesOf } from './nodes.js';
 import { publishedBy } from './ports.js';
@@ -59,9 +60,7 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     if (rank(service) > 0)
       notes.add(`its profiles (${service.texts('profiles').join(', ')}), so it always runs`);
   }
-  for (const { mounts, service } of containers)
-    if (mounts.some(({ target }) => /\/data\/?$/.test(target)))
-      service.notes.add('its data volume; up keeps the data in .valkey instead');
+  for (const node of nodes) noteDataFiles(node, project.cwd);
   const originals = project.hasInput ? orElse([], () => containersOnDisk(project)) : [];
   const secrets: SecretSources[] = [];
   const described = [...entries].map(([group, entry]) => {

@@ -130,3 +130,68 @@ t.test('what a script may change is reported, without its words', async (t) => {
     t.matchStrict([notes.length, ...notes], [expected.length, ...expected]);
   }
 });
+
+t.test('each data file that is left out is named', async (t) => {
+  const files = {
+    'seed/dump.rdb': 'x'.repeat(1_000_001),
+    'seed/appendonlydir/appendonly.aof.manifest': '',
+    'other/keys.bin': '',
+    'other/own.conf': 'hz 20',
+  };
+  const volumes = (...all: unknown[]) => ({ volumes: all });
+  const built = (line: string) => ({
+    build: { context: '.', dockerfile_inline: `FROM redis\n${line}\n` },
+  });
+  const custom = { command: '--dir /var/db --dbfilename keys.bin --appenddirname log' };
+  const dump = 'seed/dump.rdb:/data/dump.rdb';
+  for (const [service, ...expected] of [
+    [volumes('./seed:/data'), 'seed:/data'],
+    [volumes('named:/data'), '/data'],
+    [volumes('./seed/dump.rdb:/data/dump.rdb:ro'), dump],
+    [volumes({ type: 'bind', source: './seed/dump.rdb', target: '/data/dump.rdb' }), dump],
+    [volumes('./missing:/data/appendonly.aof'), 'missing:/data/appendonly.aof'],
+    [volumes('named:/data/appendonlydir'), '/data/appendonlydir'],
+    [{ ...custom, ...volumes('./other:/var/db') }, 'other:/var/db'],
+    [{ ...custom, ...volumes('named:/var') }, '/var'],
+    [
+      { ...custom, ...volumes('./other/keys.bin:/var/db/keys.bin') },
+      'other/keys.bin:/var/db/keys.bin',
+    ],
+    [{ ...custom, ...volumes('./other:/var/db/log') }, 'other:/var/db/log'],
+    [{ working_dir: '/srv', ...volumes('./other:/srv') }, 'other:/srv'],
+    [{ image: 'bitnami/redis', ...volumes('named:/bitnami') }, '/bitnami'],
+    [{ configs: [{ source: 'keys', target: '/data/dump.rdb' }] }, 'other/keys.bin:/data/dump.rdb'],
+    [
+      { command: '--dir /run/secrets --dbfilename keys', secrets: ['keys'] },
+      'other/keys.bin:/run/secrets/keys',
+    ],
+    [built('COPY seed/dump.rdb /data/dump.rdb'), dump],
+    [built('COPY --chown=redis ["seed/dump.rdb", "./"]'), dump],
+    [built('ADD seed/*.rdb /data'), dump],
+    [built('COPY seed/dump.rdb /data/missing.rdb'), 'seed/dump.rdb:/data/missing.rdb'],
+    [built('COPY generated/dump.rdb /data/'), 'generated/dump.rdb:/data/dump.rdb'],
+    [built('COPY seed /data'), dump, 'seed/appendonlydir:/data/appendonlydir'],
+    [{ ...custom, ...built('COPY other/* /var/db/') }, 'other/keys.bin:/var/db/keys.bin'],
+    [{ ...custom, ...built('COPY other /var/db') }, 'other/keys.bin:/var/db/keys.bin'],
+    [built('COPY --from=seeder /out/dump.rdb /data/'), '/data/dump.rdb'],
+    [built('COPY --from=seeder /out /data'), '/data'],
+    [built('ADD seed.tar.gz /data'), '/data'],
+    [built('ADD https://user:hidden@example.invalid/dump.rdb?hidden /data/'), '/data/dump.rdb'],
+    [
+      { ...shell('cp /seed/dump.rdb dump.rdb; redis-server'), ...volumes('./seed:/seed') },
+      'seed/appendonlydir:/seed/appendonlydir',
+      'seed/dump.rdb:/seed/dump.rdb',
+      '/data/dump.rdb',
+    ],
+    [{ ...shell('cp /other/own.conf /data; redis-server'), ...volumes('./other:/other') }],
+    [volumes('./other/own.conf:/data/own.conf', './other:/etc/redis')],
+    [built('COPY other/own.conf /data/\nCOPY other /data\nCOPY --from=tools /bin/tini /')],
+  ] as const) {
+    const declared = { keys: { file: 'other/keys.bin' } };
+    const services = { db: redis(1, service) };
+    const project = { services, volumes: { named: {} }, configs: declared, secrets: declared };
+    const { notes } = await translated(t, JSON.stringify(project), files);
+    const named = notes.flatMap((note) => /the data in (.*); up keeps/.exec(note)?.[1] ?? []);
+    t.strictSame(named, expected, JSON.stringify(service));
+  }
+});

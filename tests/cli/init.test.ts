@@ -187,7 +187,7 @@ t.test('what is left out is named, without its value', async (t) => {
     'db: settings that concern only the container: dir, bind',
     'db: TLS, so it accepts only plain connections: tls-port',
     'db: invalid or unsupported settings: maxmemory, user, requirepass',
-    'db: its data volume; up keeps the data in .valkey instead',
+    'db: the data in data:/data; up keeps its own in .valkey',
   ]);
 });
 
