@@ -4,6 +4,8 @@ import { dirname, join } from 'node:path';
 import type { ClusterOptions, SentinelOptions } from '../../api/index.js';
 import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
 import { PROJECT_FILE } from '../../persistence/project/env-paths.js';
+import { interpolate } from '../../persistence/project/env-syntax.js';
+import { resetTextCount } from '../../persistence/project/small-files.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { readTextFile } from '../../persistence/text-file.js';
 import {
@@ -42,6 +44,10 @@ export interface DescribedSentinel
 export interface DescribedServer {
   /** Where it is in the file, for errors. */
   readonly origin: string;
+  /** What its stored data belongs to. */
+  readonly name?: string;
+  /** Those of its addresses that name a variable, as the file has them. */
+  readonly templates?: readonly string[];
   readonly addresses: readonly Address[];
   /** Set if the file does not list them: see address-plan.ts. */
   readonly hasUsualAddresses?: true;
@@ -85,6 +91,10 @@ const FILE_KEYS = {
   defaults: TRUE_OR_FALSE,
 };
 const SERVER_KEYS = {
+  name: {
+    what: 'up to 64 letters, digits, dots, hyphens and underscores',
+    fits: (value: unknown) => typeof value === 'string' && /^[\w.-]{1,64}$/.test(value),
+  },
   addresses: {
     what: 'an address, or an array of at least one',
     fits: (value: unknown) =>
@@ -211,7 +221,8 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
   const checkKeys = (name: string, value: unknown, rules: Record<string, Requirement>) =>
     checkedKeys(action, name, value, rules);
   const owners = new Map<string, string>();
-  const addressAt = (name: string, text: unknown, owner: string) => {
+  const addressAt = (name: string, given: unknown, owner: string) => {
+    const text = withVariables(action, name, given, env);
     check(action, name, AN_ADDRESS, text);
     const address = readAddress(text as string);
     const key = addressKey(address);
@@ -239,11 +250,13 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
     const {
       addresses,
       listenIfFree: _,
+      name: ownName,
       sentinel,
       ...options
     } = withValues(name, checkKeys(name, server, SERVER_KEYS));
     if (sentinel !== undefined && 'shards' in options)
       throw new RangeError(`Cannot ${action}: ${name} cannot have both shards and sentinel`);
+    const templates = [addresses].flat().filter(isTemplate);
     const dirWarning = anchorDir(
       (options.config ?? {}) as Record<string, unknown>,
       path,
@@ -252,6 +265,8 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
     return {
       ...(dirWarning && { dirWarning }),
       origin: `${path}: ${name}`,
+      ...(ownName !== undefined && { name: ownName as string }),
+      ...(templates.length > 0 && { templates }),
       addresses: addressesAt(name, addresses ?? []),
       ...(addresses === undefined && { hasUsualAddresses: true as const }),
       ...(sentinel !== undefined && { sentinel: sentinelAt(`${name}.sentinel`, sentinel) }),
@@ -262,8 +277,7 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
   const allow = (file.allow ?? []).map((text, i) =>
     allowEntry(text, (one) => addressAt(`allow[${i}]`, one, 'allow')),
   );
-  for (const [i, { addresses }] of servers.entries())
-    if (i > 0) check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
+  checkServers(action, servers);
   const { defaults, listen, programs } = file;
   return {
     servers,
@@ -272,6 +286,32 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
     ...(programs && { programs }),
     ...(defaults && { defaults }),
   };
+}
+
+function checkServers(action: string, servers: readonly DescribedServer[]): void {
+  for (const [i, { addresses, name }] of servers.entries()) {
+    if (i > 0) check(action, `servers[${i}].addresses`, SERVER_KEYS.addresses, addresses);
+    const first = servers.findIndex((one) => one.name === name);
+    if (name !== undefined && first < i)
+      throw new RangeError(
+        `Cannot ${action}: servers[${i}].name repeats ${name} from servers[${first}]`,
+      );
+  }
+}
+
+const isTemplate = (text: unknown): text is string =>
+  typeof text === 'string' && text.includes('${');
+
+/** Replaces `${NAME}` and `${NAME:-default}` in an address, as Compose does. */
+function withVariables(action: string, place: string, text: unknown, env: Env): unknown {
+  if (!isTemplate(text)) return text;
+  resetTextCount();
+  const reject = (name: string): never => {
+    throw new Error(
+      `Cannot ${action}: ${place}: the variable ${name} is not set in the environment or in .env`,
+    );
+  };
+  return interpolate(text, (name) => env[name], reject);
 }
 
 function checkedKeys(
