@@ -4,6 +4,7 @@ import { Chunks } from '../runtime/chunks.js';
 import type { CompiledScript } from '../runtime/compiled-script.js';
 import { startTimer } from '../runtime/true-timers.js';
 import type { Server } from '../server/server.js';
+import type { Runner } from './common/switches.js';
 import type { Launch } from './serve/launch.js';
 import type { Outcome } from './serve/run.js';
 import { withStartupFlags } from './serve/v8-flags.js';
@@ -68,7 +69,7 @@ function keepAfterRequests(scripts: readonly CompiledScript[], usesNow: () => nu
     startTimer(() => look(LOOKS, 0), LOOK_MS, false);
 }
 
-export async function exec(name: 'exec' | 'up', args: readonly string[]): Promise<void> {
+export async function exec(name: Runner, args: readonly string[]): Promise<void> {
   const chunks = new Chunks();
   // The command may replace the package, as `npm ci` does.
   chunks.readAll(OTHER_PROGRAMS);

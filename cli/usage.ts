@@ -35,7 +35,9 @@ Run a command, such as a test suite, with a temporary server (see docs/exec.md):
   exec [server options] -- command [argument ...]
 
 Run the project's development servers, which keep their data (see docs/up.md):
-  up [server options] [-- command [argument ...]]
+  up [-d] [server options] [-- command [argument ...]]
+  status        print their addresses, console, data and log
+  down [-v]     stop them; -v also deletes their data
   init [file]   configure up and exec from a Compose file or a GitHub workflow (see docs/init.md)
 
 Send commands to any Valkey or Redis (see docs/cli.md):

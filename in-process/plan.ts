@@ -85,10 +85,12 @@ export async function planOfFile(
   return { ...plan, directives, modules: [...loaded, ...plan.modules] };
 }
 
-/** Only the primary's files last. A replica has its own, from which it recovers if it crashes after a failover. */
-export function planOfReplica(plan: StartupPlan, index: number): StartupPlan {
-  const ports = portsOfNode(plan.config, index, ['tls-port', 'http-port']);
-  return planWith(planIn(plan, `replica-${index}`), ports);
+/** One node of a primary with replicas. @param directory - 0 for `dir` itself. */
+export function planOfNode(plan: StartupPlan, index: number, directory: number): StartupPlan {
+  const own = directory === 0 ? plan : planIn(plan, `replica-${directory}`);
+  return index === 0
+    ? own
+    : planWith(own, portsOfNode(plan.config, index, ['tls-port', 'http-port']));
 }
 
 /** Loading checks the contents of a module. */

@@ -32,10 +32,11 @@ export class TestConsole implements OpenConsole {
     this.servers = servers;
   }
 
-  /** @throws {Error} When all servers are closed. */
-  static async open(servers: readonly Browsed[]): Promise<OpenConsole> {
+  /** @param outlastsTabs - Whether it stays open without any. @throws {Error} When all servers are closed. */
+  static async open(servers: readonly Browsed[], outlastsTabs = false): Promise<OpenConsole> {
     const opened = new TestConsole(servers);
-    const test = { origins: opened.origins, tabOpened: (tab: Socket) => opened.addTab(tab) };
+    const tabOpened = (tab: Socket) => opened.addTab(tab);
+    const test = { origins: opened.origins, ...(!outlastsTabs && { tabOpened }) };
     try {
       for (const server of servers) {
         const port = new HttpPort({ server: () => server.engine, ownsProcess: false, test });

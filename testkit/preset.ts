@@ -17,7 +17,7 @@ export function linkToPreset(socket: Socket, { address, listener }: ConnectCall)
 
 /** Returns the server at this position in the file, or the first node of a cluster. */
 export function startDescribed(index: number): ValkeyServer | undefined {
-  return describedServers.at(index)?.nodes[0] ?? serversInUse.defaultServer();
+  return describedServers.at(index)?.servers[0] ?? serversInUse.defaultServer();
 }
 
 export function presetServer(): ValkeyServer {

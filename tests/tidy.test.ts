@@ -502,6 +502,7 @@ const FILE_USERS = {
   'the client, and the files of a project': [
     'cli/client/',
     'cli/init/',
+    'cli/exec/background.ts',
     'testkit/project/development.ts',
     'testkit/project/env-files.ts',
     'persistence/project/env-paths.ts',

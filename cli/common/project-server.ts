@@ -1,4 +1,6 @@
-/** Where `valkey-ts cli` connects without an address: to the first server of the project file, with its login. */
+/** Where `valkey-ts cli` connects without an address: to the first server of the project, with its login. */
+import { dirname, join } from 'node:path';
+import { PROJECT_FILE, parentsOf } from '../../persistence/project/env-paths.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { type CliOptions, passwordOf } from '../../protocol/client-arguments.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
@@ -6,52 +8,81 @@ import { type Address, isLocalhost } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import { runNamedIn } from '../../redirect/node-options.js';
 import { inheritedRoutes, ROUTES_VARIABLE } from '../../redirect/routes.js';
-import { orElse } from '../../runtime/probes.js';
+import type { Env } from '../../redirect/variables.js';
+import { isThere, orElse } from '../../runtime/probes.js';
 import { planAddresses } from '../../testkit/project/address-plan.js';
-import { projectDirectory, runningUp } from '../../testkit/project/development.js';
+import {
+  developmentDirectory,
+  lastUp,
+  projectChain,
+  runningUp,
+  UP_DIRECTORY,
+  upAt,
+} from '../../testkit/project/development.js';
 import { EnvFiles } from '../../testkit/project/env-files.js';
 import { namedIn, realIn } from '../../testkit/project/point-variables.js';
-import { type DescribedServer, findProjectFile } from '../../testkit/project/project-file.js';
+import {
+  type DescribedServer,
+  findProjectFile,
+  NO_FILE,
+  type ProjectFile,
+} from '../../testkit/project/project-file.js';
+
+const MARKERS = ['.git', 'package.json', PROJECT_FILE, UP_DIRECTORY];
 
 type Flags = CliOptions['flags'];
 
-/** @throws {Error} When the file is invalid, or its server is not on this machine. */
+/** @throws {Error} When the file is invalid, or the project's server is not on this machine or does not run. */
 export function withProjectServer(options: CliOptions): CliOptions {
   // A health check may run in a directory that has been deleted.
-  const cwd = orElse(undefined, () => projectDirectory(process.cwd()) && process.cwd());
+  const cwd = orElse(undefined, () => process.cwd());
   if (cwd === undefined) return options;
-  const isInTest = Boolean(process.env[ROUTES_VARIABLE]) && !inheritedRoutes().run?.isUp;
-  const env = { ...new EnvFiles(cwd, isInTest ? 'test' : 'development').preferred, ...process.env };
-  const file = findProjectFile(cwd, env);
-  const first = file?.servers[0];
-  if (!file || !first) return options;
-  const table = planAddresses(file, { agreed: namedIn([env], file), real: realIn(env, file) });
-  const { host, port } = addressOf(
-    first,
-    table.filter(({ isRest, server }) => server === 0 && !isRest),
-  );
-  const hasLogin = passwordOf(options) !== undefined;
+  const isUnderExec = runNamedIn(process.env.NODE_OPTIONS) !== undefined;
+  const isInRun = isUnderExec || Boolean(process.env[ROUTES_VARIABLE]);
+  const mode = isInRun && !inheritedRoutes().run?.isUp ? 'test' : 'development';
+  const hasFile = parentsOf(cwd).some((one) => isThere(join(one, PROJECT_FILE)));
+  const env = hasFile ? { ...new EnvFiles(cwd, mode).preferred, ...process.env } : {};
+  const file = (hasFile && findProjectFile(cwd, env)) || NO_FILE;
+  const first = file.servers[0] as DescribedServer;
+  // A test must not find `up`.
+  const up = isInRun ? undefined : runningUp(developmentDirectory(cwd));
+  const { host, port } = up?.addresses[0] ?? addressIn(file, env, isUnderExec);
+  if (!isInRun && up === undefined) rejectStranger(cwd, port);
+  if (file === NO_FILE && up === undefined) return options;
   const flags: Flags = {
     ...(port === 0 ? { '-s': byteString(host) } : { '-h': host, '-p': `${port}` }),
-    ...(first.isCluster && port !== 0 && { '-c': '-c' }),
-    ...(!hasLogin && loginOf(first, options.flags['--user'])),
+    ...((up ?? first).isCluster && port !== 0 && { '-c': '-c' }),
+    ...(passwordOf(options) === undefined && loginOf(first, options.flags['--user'])),
   };
   return { ...options, flags: { ...options.flags, ...flags } };
 }
 
 /** A remote host only under `exec`, which redirects it: the file may list that of production, so that tests stand in for it. */
-function addressOf(server: DescribedServer, addresses: readonly Address[]): Address {
-  const { origin } = server;
-  const tlsPort = Number(settingOf(server, 'tls-port'));
-  const isUnderExec = runNamedIn(process.env.NODE_OPTIONS) !== undefined;
-  const isUsable = (one: Address): boolean => one.port !== tlsPort && (isUnderExec || isLocal(one));
-  // A test must not find `up`.
-  const up = isUnderExec || process.env[ROUTES_VARIABLE] ? undefined : runningUp(process.cwd());
-  const address = up?.addresses[0] ?? addresses.find(isUsable);
+function addressIn(file: ProjectFile, env: Env, isUnderExec: boolean): Address {
+  const first = file.servers[0] as DescribedServer;
+  const tlsPort = Number(settingOf(first, 'tls-port'));
+  const table = planAddresses(file, { agreed: namedIn([env], file), real: realIn(env, file) });
+  const address = table.find(
+    (one) =>
+      one.server === 0 && !one.isRest && one.port !== tlsPort && (isUnderExec || isLocal(one)),
+  );
   if (address !== undefined)
     return isLocalhost(address) ? { ...address, host: LOOPBACK_ADDRESS } : address;
   throw new Error(
-    `${origin} has no plain address on this machine. Start it with valkey-ts up, or pass -h and -p.`,
+    `${first.origin} has no plain address on this machine. Start it with valkey-ts up, or pass -h and -p.`,
+  );
+}
+
+/** For a project whose `up` does not run. @throws {Error} When the port is another project's, or not the one that it had. */
+function rejectStranger(cwd: string, port: number): void {
+  const last = lastUp(developmentDirectory(cwd));
+  const isProject = projectChain(cwd).some((one) =>
+    MARKERS.some((name) => isThere(join(one, name))),
+  );
+  const other = isProject ? upAt(port, cwd) : undefined;
+  if (other === undefined && (last?.addresses.some((one) => one.port === port) ?? true)) return;
+  throw new Error(
+    `The servers of this project do not run${other ? `, and port ${port} is that of ${dirname(other)}` : ''}. Start them with valkey-ts up -d, or pass -p.`,
   );
 }
 

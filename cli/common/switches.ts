@@ -3,7 +3,10 @@ import { statSync } from 'node:fs';
 
 const SWITCHES = ['-v', '--version', '-h', '--help', '--licenses', '--check-system'];
 
-export const SUBCOMMANDS = ['cli', 'exec', 'init', 'up'];
+export const SUBCOMMANDS = ['cli', 'down', 'exec', 'init', 'status', 'up'];
+const RUNNERS = ['down', 'exec', 'status', 'up'] as const;
+
+export type Runner = (typeof RUNNERS)[number];
 
 /** Rewrites `help`, `help exec` and `--help exec`. A configuration file with one of those names comes first. */
 export function withHelpSwitch(program: string, args: readonly string[]): readonly string[] {
@@ -30,10 +33,10 @@ export function isSwitch(args: readonly string[]): boolean {
   );
 }
 
-/** Which of `valkey-ts exec` and `up` the arguments are for. Without `--`, a configuration file of that name comes first. */
-export function runnerOf(args: readonly string[]): 'exec' | 'up' | undefined {
-  const [name] = args;
-  if (name !== 'exec' && name !== 'up') return undefined;
+/** The subcommand of cli/exec/ that the arguments are for. Without `--`, a configuration file of that name comes first. */
+export function runnerOf(args: readonly string[]): Runner | undefined {
+  const name = RUNNERS.find((one) => one === args[0]);
+  if (name === undefined) return undefined;
   return args.includes('--') || !isConfigFile(name) ? name : undefined;
 }
 

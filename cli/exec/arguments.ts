@@ -1,7 +1,7 @@
 /** Reads the arguments of `valkey-ts exec` and `up`: the settings of the standalone server, then `--` and a command. */
 
 import { resolve } from 'node:path';
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { VERSION } from '../../runtime/version.js';
 import { Config } from '../../server/config/config.js';
@@ -13,6 +13,7 @@ import {
 } from '../../server/config/file.js';
 import { makeDirectory } from '../../server/config/given-settings.js';
 import { optionChecker } from '../common/advice.js';
+import type { Declarations } from './owners.js';
 import { splitArguments } from './split-arguments.js';
 
 export interface ExecArguments extends LoadedConfiguration {
@@ -23,8 +24,12 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly config: Config;
   /** Whether `dir` is on the command line, and not only in a configuration file. */
   readonly hasDir: boolean;
-  /** `--dir`. With `--explain`, it may not exist, and is not in `config`. */
-  readonly directory: string | undefined;
+  /** The settings of the servers, in a form that compares. Empty if there are none. */
+  readonly given: readonly unknown[];
+  readonly declared: Declarations;
+  readonly detaches: boolean;
+  /** The arguments without `-d`. */
+  readonly inForeground: readonly string[];
   /** `--strict`. */
   readonly failsOnRejections: boolean;
   readonly isolates: boolean;
@@ -32,6 +37,17 @@ export interface ExecArguments extends LoadedConfiguration {
   /** These two are undefined if `valkey-ts.config.json` decides. */
   readonly listen: boolean | undefined;
   readonly programs: boolean | undefined;
+}
+
+interface OwnOptions extends Partial<Declarations> {
+  readonly detach?: true;
+  readonly dir?: string;
+  readonly explain?: true;
+  readonly isolate?: true;
+  readonly listen?: boolean;
+  readonly port?: string;
+  readonly programs?: boolean;
+  readonly strict?: true;
 }
 
 const EXEC_HELP = `
@@ -55,11 +71,14 @@ Examples:
 const UP_HELP = `
 Serves the servers of valkey-ts.config.json, or one at localhost:6379. Every write
 is kept, and tests do not see it. All settings of the server work here too, such
-as --bundle or --requirepass. A command gets what it would from exec. See docs/exec.md.
+as --bundle or --requirepass. A command gets what it would from exec, and uses the
+servers if they already run. See docs/up.md.
 
 Examples:
-  valkey-ts up
-  valkey-ts up --http-port 8080 -- npm run dev
+  valkey-ts up -d
+  valkey-ts up -- npm run dev
+  valkey-ts status
+  valkey-ts down --volumes
 `;
 
 const SUBCOMMANDS = {
@@ -72,15 +91,15 @@ const SUBCOMMANDS = {
   },
   up: {
     usage: '[server options] [-- command [argument ...]]',
-    description: "Runs the project's development servers until Ctrl+C, or until the command exits.",
+    description: "Runs the project's development servers until Ctrl+C, down, or the command's end.",
     dir: 'keep the data in this directory (default: .valkey, beside the project file)',
-    port: "TCP port on 127.0.0.1 (default: the project's, or 6379)",
+    port: "TCP port on 127.0.0.1 instead of the first server's",
     help: UP_HELP,
   },
 };
 const LOSES_WRITES = /^(appendonly "?no|appendfsync "?no)\b/im;
 
-export type Subcommand = keyof typeof SUBCOMMANDS;
+type Subcommand = keyof typeof SUBCOMMANDS;
 
 /**
  * Exits after `--help`, or if the command is missing.
@@ -95,50 +114,60 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
     options,
   } = splitArguments(args);
   program.parse(options, { from: 'user' });
-  const { dir, explain, isolate, listen, port, programs, strict } = program.opts<{
-    dir?: string;
-    explain?: true;
-    isolate?: true;
-    listen?: boolean;
-    port?: string;
-    programs?: boolean;
-    strict?: true;
-  }>();
+  const own = program.opts<OwnOptions>();
+  const { detach, dir, explain, port } = own;
   const reject = (what: string) => program.error(`error: ${name} does not support ${what}`);
-  if (isUp && listen === false) reject('--no-listen');
-  if (isUp && isolate) reject('--isolate');
+  if (isUp && own.listen === false) reject('--no-listen');
+  if (isUp && own.isolate) reject('--isolate');
+  if (detach && (file || !isUp))
+    reject(`-d${isUp ? ' with a command. Run up -d, and then up -- command' : ''}`);
   if (program.args.includes('--sentinel'))
     reject('--sentinel. Give a server the key "sentinel" in valkey-ts.config.json');
   if (program.args.at(0) === '-' || program.args.at(-1) === '-')
     reject('settings on standard input');
   const canRun = isUp || Boolean(file ?? explain);
-  const isDirUsed = dir !== undefined && canRun && !explain;
-  if (dir && isDirUsed) makeDirectory(dir);
+  const createsDir = dir !== undefined && canRun && !explain;
+  if (dir && createsDir) makeDirectory(dir);
   const settings = [
     ...program.args,
-    ...(isDirUsed ? ['--dir', dir] : []),
+    ...(createsDir ? ['--dir', dir] : []),
     ...(port === undefined ? [] : ['--port', port]),
   ];
   const config = new Config();
   const loaded = loadSettings(program, config, settings);
+  if (dir && explain) config.moveData(resolve(dir));
   if (!canRun) program.error("error: missing the command to run, which must follow '--'");
   if (loaded.shardLines.join !== undefined) reject('--join');
   const [loss] = (isUp && LOSES_WRITES.exec(loaded.lines)) || [];
   if (loss)
     reject(`--${loss.replace('"', '')}, because it always keeps its data. Use exec --listen`);
+  const values = loaded.parameters.toSorted().map((one) => [one, config.text(one)]);
   return {
     ...loaded,
     isUp,
     command: file ? [file, ...rest] : null,
     config,
-    directory: dir && resolve(dir),
-    hasDir: /^dir /im.test(loaded.lines),
-    failsOnRejections: Boolean(strict),
-    isolates: Boolean(isolate),
+    parameters: dir && explain ? [...loaded.parameters, 'dir'] : loaded.parameters,
+    hasDir: Boolean(dir) || /^dir /im.test(loaded.lines),
+    given:
+      settings.length > 0
+        ? [values, loaded.directives, loaded.shardLines, [...config.moduleSettings]]
+        : [],
+    declared: { moved: own.moved ?? [], removed: own.removed ?? [] },
+    detaches: Boolean(detach),
+    inForeground: options.filter((word) => !/^(-d|--detach)$/.test(word)),
+    failsOnRejections: Boolean(own.strict),
+    isolates: Boolean(own.isolate),
     explains: Boolean(explain),
-    listen: isUp || listen,
-    programs,
+    listen: isUp || own.listen,
+    programs: own.programs,
   };
+}
+
+function readMove(text: string, earlier: Declarations['moved'] = []): Declarations['moved'] {
+  const [, from, to] = /^([^=]+)=(.+)$/.exec(text) ?? [];
+  if (from === undefined || to === undefined) throw new InvalidArgumentError('It must be OLD=NEW.');
+  return [...earlier, [from, to]];
 }
 
 function programFor(name: Subcommand): Command {
@@ -148,7 +177,23 @@ function programFor(name: Subcommand): Command {
   return new Command(`valkey-ts ${name}`)
     .usage(usage)
     .description(description)
+    .addOption(
+      new Option(
+        '-d, --detach',
+        'run in the background, and return when the servers answer',
+      ).hideHelp(name !== 'up'),
+    )
     .option('--dir <path>', dir)
+    .option(
+      '--moved <old=new>',
+      'after an edit: the stored data of one server belongs to this one',
+      readMove,
+    )
+    .option(
+      '--removed <old>',
+      'after an edit: this server is gone; its files stay',
+      (one, all: string[] = []) => [...all, one],
+    )
     .option('--port <number>', port)
     .addOption(
       forExec('--listen', 'open real sockets at the served addresses (default: localhost:6379)'),

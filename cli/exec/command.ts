@@ -50,6 +50,7 @@ export function runCommand(
     for (const signal of FORWARDED.filter((name) => name in constants.signals)) {
       process.removeAllListeners(signal);
       process.on(signal, () => {
+        if (signal === 'SIGHUP' && interrupts.ignoresHangups) return;
         interrupts.isEnding ||= !signal.startsWith('SIGUSR');
         if (!hasReachedCommand(signal)) child?.kill(signal);
       });

@@ -14,7 +14,7 @@ import {
   WORKER_VARIABLES,
 } from '../../redirect/routes.js';
 import { preferWrapper, startedDirectory, writeVariables } from '../../redirect/run-directory.js';
-import { isUsualVariable } from '../../redirect/variables.js';
+import { DEFAULT_ADDRESS, isUsualVariable } from '../../redirect/variables.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../runtime/own-files.js';
 import { derivedNames } from '../../testkit/project/file-variables.js';
 import { pointVariables } from '../../testkit/project/point-variables.js';
@@ -43,9 +43,8 @@ const PRELOAD = 'preload.js';
 
 /** The variables name the first server. @param run - The run directory, in which this stores the files that they refer to. */
 export function environmentFor(
-  { servers, setup }: ServedPorts,
   routes: Routes,
-  { file, variables }: RunPlan,
+  { file, servers, variables }: RunPlan,
   run: string,
   tell: (text: string) => void,
 ): NodeJS.ProcessEnv {
@@ -55,12 +54,17 @@ export function environmentFor(
     return port === undefined ? undefined : loopbackAt(port);
   };
   const env = { ...variables.env };
-  pointVariables(env, file, variables.unset, {
-    first: loopbackAt(servers[0]?.port ?? 0),
+  // Without its variables, a program would fall back to the default port, which another project may have.
+  const isElsewhere =
+    routes.run?.isUp &&
+    served(DEFAULT_ADDRESS) &&
+    !routes.listening?.includes(addressKey(DEFAULT_ADDRESS));
+  pointVariables(env, isElsewhere ? { ...file, defaults: true } : file, variables.unset, {
+    first: loopbackAt(routes.ports[0]?.to ?? 0),
     served,
     isOwn: (address) => routes.rules.own.includes(addressKey(address)),
     listens: routes.listening !== undefined,
-    password: setup.plan.config.path('requirepass'),
+    password: servers[0]?.setup.plan.config.path('requirepass') ?? '',
   });
   const only = (isWanted: (name: string) => boolean) =>
     Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));

@@ -14,11 +14,20 @@ import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { acceptTestMessages } from '../../redirect/test-messages.js';
 import { addressesIn, invalidVariable, isUsualVariable } from '../../redirect/variables.js';
 import { acceptRequests } from '../../redirect/worker-servers.js';
+import { orElse } from '../../runtime/probes.js';
 import { FatalConfigError } from '../../server/config/file.js';
 import { settingsFor } from '../../server/config/given-settings.js';
+import {
+  becomeOwner,
+  developmentDirectory,
+  type UpRecord,
+} from '../../testkit/project/development.js';
 import type { DescribedServer, ProjectFile } from '../../testkit/project/project-file.js';
-import { type ExecArguments, readArguments, type Subcommand } from './arguments.js';
+import type { Runner } from '../common/switches.js';
+import { type ExecArguments, readArguments } from './arguments.js';
+import { detach, down, settledUp, status } from './background.js';
 import { runCommand } from './command.js';
+import { lockPlaces, placeData } from './data-places.js';
 import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
 import { explanationOf } from './explain.js';
@@ -28,86 +37,175 @@ import { RunServers } from './run-servers.js';
 import { checkDisputes } from './run-variables.js';
 import { needsEngine } from './setup.js';
 import { checkAddresses } from './sockets.js';
-import { announce, untilStopped, withDevelopmentDirectory } from './up.js';
+import {
+  announce,
+  checkLastDirectory,
+  differenceTo,
+  hasTerminal,
+  LOG_VARIABLE,
+  obeyDown,
+  settingsOf,
+  untilStopped,
+  withDevelopmentDirectory,
+} from './up.js';
+
+/** What must be undone if a run fails to start. */
+interface Cleanup {
+  readonly early: EarlySockets;
+  stopCommand(): Promise<unknown>;
+}
 
 /**
  * Starts the servers and the command. The process exits when the command does, or with code 1 after an error.
  *
  * @param given - The arguments after the subcommand.
  */
-export async function exec(name: Subcommand, given: readonly string[]): Promise<void> {
+export async function exec(name: Runner, given: readonly string[]): Promise<void> {
   // A reader that is gone must not take the servers away from the command.
   process.stderr.on('error', () => {});
   // The log of each node listens for the exit.
   process.setMaxListeners(0);
-  const early = new EarlySockets();
-  let stopCommand = async (): Promise<unknown> => undefined;
+  const cleanup: Cleanup = { early: new EarlySockets(), stopCommand: async () => {} };
   try {
+    if (name === 'down') return await down(given);
+    if (name === 'status') return status(given);
     const read = readArguments(name, given);
-    const args = read.isUp ? withDevelopmentDirectory(read) : read;
+    const home = read.isUp ? developmentDirectory(process.cwd()) : undefined;
+    const args = home ? withDevelopmentDirectory(read, home) : read;
     const plan = planRun(args);
-    const { file, servers: planned } = plan;
-    for (const warning of [...args.warnings, ...warningsFor(file, read)]) tell(warning);
-    if (args.explains) {
-      process.stdout.write(explanationOf(plan, args.directory));
-      return await check(plan, args, given).catch(({ message }) =>
-        tell(`a run would be rejected: ${message}`),
-      );
+    if (args.explains) return await explain(plan, args, given);
+    if (home && args.detaches) return await detach(home, plan, args);
+    while (home && !becomeOwner(home)) {
+      const running = await settledUp(home);
+      if (running !== undefined) return join(running, plan, args);
     }
+    for (const warning of [...args.warnings, ...warningsFor(plan.file, read)]) tell(warning);
+    if (home && !read.hasDir) checkLastDirectory(home);
     await check(plan, args, given);
-    const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
-    process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
-    if (args.isolates) acceptRequests(run);
-    if (reportFolder() !== '') acceptTestMessages(run);
-    const opened = await openEarly(early, planned, args);
-    const startEngines = () => RunServers.start(planned, file, args, run, early, opened);
-    const first = opened === undefined ? await startEngines() : undefined;
-    const served = opened ?? first?.running ?? [];
-    const running = first?.running ?? [];
-    if (args.isUp) announce(running, args);
-    else if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
-    const plainRoutes = routesOf(served, plan, args, run);
-    const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
-    const envOf = () => environmentFor(served[0] as ServedPorts, routes, plan, run, tell);
-    const interrupts = new Interrupts();
-    const command = args.command
-      ? runCommand(args.command, envOf(), interrupts, tell)
-      : untilStopped(running);
-    stopCommand = command.stop;
-    const servers = first ?? (await startEngines());
-    servers.serve(routes);
-    early.admit();
-    void command.result.then(async (result) =>
-      process.exit(await servers.finish(result, routes, interrupts)),
-    );
+    lockPlaces(plan, args);
+    await serve(plan, args, home, cleanup);
   } catch (error) {
     const { message } = error as Error;
     if (error instanceof FatalConfigError) process.stderr.write(message, 'latin1');
     else tell(message);
-    early.close();
-    await stopCommand();
+    cleanup.early.close();
+    await cleanup.stopCommand();
     process.exit(1);
   }
+}
+
+async function explain(
+  plan: RunPlan,
+  args: ExecArguments,
+  given: readonly string[],
+): Promise<void> {
+  let { servers } = plan;
+  try {
+    ({ servers } = placeData(plan, args));
+    await check(plan, args, given);
+  } catch (error) {
+    tell(`a run would be rejected: ${(error as Error).message}`);
+  }
+  process.stdout.write(explanationOf({ ...plan, servers }));
+}
+
+function newRunDirectory(): string {
+  const run = mkdtempSync(resolve(tmpdir(), 'valkey-ts-exec-'));
+  process.once('exit', () => rmSync(run, { recursive: true, force: true, maxRetries: 3 }));
+  return run;
+}
+
+/** @param home - The directory of `up`. */
+async function serve(
+  plan: RunPlan,
+  args: ExecArguments,
+  home: string | undefined,
+  cleanup: Cleanup,
+): Promise<void> {
+  const { early } = cleanup;
+  const { notes, record, servers: planned } = placeData(plan, args);
+  notes.forEach(tell);
+  record();
+  const run = newRunDirectory();
+  if (args.isolates) acceptRequests(run);
+  if (reportFolder() !== '') acceptTestMessages(run);
+  const opened = await openEarly(early, planned, args);
+  const startEngines = () => RunServers.start(planned, plan.file, args, run, early, opened);
+  const first = opened === undefined ? await startEngines() : undefined;
+  const served = opened ?? first?.running ?? [];
+  const running = first?.running ?? [];
+  const plainRoutes = routesOf(served, plan, args, run);
+  const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
+  const consoles = (await first?.openConsoles()) ?? [];
+  if (home) {
+    const own = {
+      directory: home,
+      data: args.config.path('dir'),
+      log: process.env[LOG_VARIABLE],
+      settings: settingsOf(plan, args),
+    };
+    announce(running, consoles, routes, own);
+  } else {
+    if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
+    for (const url of consoles) tell(`the console is at ${url}`);
+  }
+  const interrupts = new Interrupts();
+  interrupts.ignoresHangups = args.isUp && !hasTerminal();
+  const command = args.command
+    ? runCommand(args.command, environmentFor(routes, plan, run, tell), interrupts, tell)
+    : untilStopped(running);
+  cleanup.stopCommand = command.stop;
+  if (home) obeyDown(home, command);
+  const servers = first ?? (await startEngines());
+  servers.serve(routes);
+  early.admit();
+  // The servers have saved. Without this note, the next run only asks more after an edit.
+  const recordEmpty = (isEmpty: readonly boolean[]): void =>
+    orElse(undefined, () => record(isEmpty));
+  void command.result.then(async (result) =>
+    process.exit(await servers.finish(result, routes, interrupts, recordEmpty)),
+  );
+}
+
+/** Runs the command with the servers of the project's running `up`. @throws {Error} When they are not the wanted ones. */
+function join(running: UpRecord, plan: RunPlan, args: ExecArguments): void {
+  const { command, declared, failsOnRejections } = args;
+  const isForStartup = failsOnRejections || declared.moved.length + declared.removed.length > 0;
+  const difference =
+    differenceTo(running, plan, args) ??
+    (isForStartup ? 'an option applies only at their startup' : undefined);
+  if (command === null || difference !== undefined)
+    throw new Error(
+      `this project's servers already run${difference ? `, but ${difference}` : ''}. See valkey-ts status, or stop them with valkey-ts down, which keeps their data`,
+    );
+  if (!plan.isNodeOnly) checkDisputes(plan.variables, 'up');
+  const run = newRunDirectory();
+  const plain = routesOf([], plan, args, run);
+  const { own, ...theirs } = running.routes;
+  const routes = { ...plain, ...theirs, rules: { ...plain.rules, own }, report: undefined };
+  const interrupts = new Interrupts();
+  interrupts.ignoresHangups = !hasTerminal();
+  const { result } = runCommand(command, environmentFor(routes, plan, run, tell), interrupts, tell);
+  void result.then(({ code }) => process.exit(code));
 }
 
 /** @throws {Error} When the command could reach a real server, or an address is taken. */
 async function check(
   plan: RunPlan,
-  { command, explains, isUp }: ExecArguments,
+  { command, isUp }: ExecArguments,
   given: readonly string[],
 ): Promise<void> {
   const { file, isNodeOnly, servers, table, variables } = plan;
-  if (!isNodeOnly && (command || (explains && !isUp)))
-    checkDisputes(variables, isUp ? 'up' : 'exec');
-  const { agreed, overridden } = variables.named;
-  const named = [...agreed, ...overridden].flatMap(({ address }) => address ?? []);
+  if (!isNodeOnly && (command || !isUp)) checkDisputes(variables, isUp ? 'up' : 'exec');
   const sockets = servers.flatMap(({ listening }) => listening.sockets);
+  if (isUp) return checkAddresses([], sockets, null);
   if (file.listen === false) return;
   // Without --listen, a fixed port would still be opened.
   const { port } = (servers[0] as PlannedServer).setup.options;
-  if (port && !isUp) await checkAddresses([], [{ host: 'localhost', port }], null);
-
-  await checkAddresses([...table, ...named], sockets, isUp ? null : given);
+  if (port) await checkAddresses([], [{ host: 'localhost', port }], null);
+  const { agreed, overridden } = variables.named;
+  const named = [...agreed, ...overridden].flatMap(({ address }) => address ?? []);
+  await checkAddresses([...table, ...named], sockets, given);
 }
 
 /** Opens the ports of all servers, or of none if the engine must come first. */

@@ -14,15 +14,17 @@ const SOURCES = {
   default: 'default',
 };
 
-export function explanationOf(plan: RunPlan, directory: string | undefined): string {
+export function explanationOf(plan: RunPlan): string {
   const { file, servers, table } = plan;
-  const titleOf = (id: ServerId): string =>
-    `server ${servers.findIndex((one) => one.id === id) + 1}`;
+  const titleOf = (id: ServerId): string => {
+    const index = servers.findIndex((one) => one.id === id);
+    return servers[index]?.setup.described.name ?? `server ${index + 1}`;
+  };
   const ofServers = servers.map(({ id, listening, setup }) => [
     titleOf(id),
     setup.described.sentinel ? 'with Sentinels' : hasNodes(setup) ? 'cluster' : 'single',
     listening.sockets.map(formatAddress).join(', ') || `${setup.options.port ?? 'a free port'}`,
-    directory ?? (setup.keepsData ? setup.plan.config.path('dir') : 'not kept'),
+    setup.keepsData ? setup.plan.config.path('dir') : 'not kept',
   ]);
   const ofAddresses = [
     ...table.map((one) => [

@@ -14,6 +14,8 @@ const POLL_MS = 20;
 export class Interrupts {
   /** Whether any signal has asked the run to end. */
   isEnding = false;
+  /** Set for `up` without a terminal, as under `nohup`. */
+  ignoresHangups = false;
   private readonly clock: Clock;
   private firstAtMs: number | undefined;
   private isRepeated = false;

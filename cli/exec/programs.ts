@@ -14,6 +14,15 @@ const IS_WINDOWS = process.platform === 'win32';
 /** Where programs are looked up without `PATH`. */
 const DEFAULT_PATH = '/usr/bin:/bin';
 
+/** The words that start this program. */
+export function ownCommand(): string[] {
+  return [
+    process.execPath,
+    ...(process.versions.deno ? ['run', '-A'] : []),
+    ...(IS_EXECUTABLE ? [] : [ownPath('main.js')]),
+  ];
+}
+
 /**
  * Puts the scripts at the end of `PATH`.
  *
@@ -25,16 +34,11 @@ export function addPrograms(env: NodeJS.ProcessEnv, run: string, flag: string): 
   const directory = programsDirectory(run);
   const main = ownPath('main.js');
   const options = isInArchive(main) ? (env.NODE_OPTIONS as string) : flag;
-  const start = [
-    process.execPath,
-    ...(process.versions.deno ? ['run', '-A'] : []),
-    ...(IS_EXECUTABLE ? [] : [main]),
-  ];
   if (directory.includes(delimiter)) return cannotRun(directory);
   mkdirSync(directory);
   for (const name of PROGRAMS) {
     const path = join(directory, IS_WINDOWS ? `${name}.cmd` : name);
-    const words = [...start, NAME_OPTION + name];
+    const words = [...ownCommand(), NAME_OPTION + name];
     const script = IS_WINDOWS ? inAscii(inBatch(options, words), env) : inShell(options, words);
     writeFileSync(path, script, { mode: 0o755 });
     try {

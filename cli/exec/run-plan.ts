@@ -1,9 +1,10 @@
 /** Plans one run: its servers, the addresses of each, and their sockets. Nothing is opened. */
-import { type Address, addressKey } from '../../redirect/address.js';
+import { type Address, addressKey, isLocalhost } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import type { ServedAddress, ServerId } from '../../redirect/routes.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
 import { optionsOfOther, planAddresses } from '../../testkit/project/address-plan.js';
+import { besideUp } from '../../testkit/project/beside-up.js';
 import { EnvFiles } from '../../testkit/project/env-files.js';
 import {
   type DescribedServer,
@@ -48,7 +49,7 @@ export function planRun(args: ExecArguments): RunPlan {
   const read =
     findProjectFile(process.cwd(), { ...files.preferred, ...process.env }, dataNames) ?? NO_FILE;
   const file = {
-    ...read,
+    ...(isUp ? read : besideUp(read, listen ?? read.listen)),
     ...(listen !== undefined && { listen }),
     ...(programs !== undefined && { programs }),
   };
@@ -79,13 +80,29 @@ export function planRun(args: ExecArguments): RunPlan {
     // A program outside Node loads the address of its own package, and needs a socket there.
     const isNeeded = (one: Address): boolean =>
       file.listen !== false && isLocal(one) && disputed.includes(addressKey(one));
+    const own = isUp && id === 0 ? withOwnPortOnly(setup, args, addresses) : setup;
     return {
       id,
       setup,
-      listening: listenPlanFor(setup, Boolean(file.listen), addresses.filter(isNeeded)),
+      listening: listenPlanFor(own, Boolean(file.listen), isUp ? [] : addresses.filter(isNeeded)),
     };
   });
   return { file, isNodeOnly: (isUp ? read : file).listen === false, servers, table, variables };
+}
+
+/** Lets checkouts run side by side: `--port` replaces the first server's ports, and a variable replaces the default one. */
+function withOwnPortOnly(
+  setup: ExecSetup,
+  { parameters }: ExecArguments,
+  rows: readonly ServedAddress[],
+): ExecSetup {
+  const { described, options } = setup;
+  const isMoved = parameters.includes('port') && options.port !== undefined;
+  const isNamed = rows.some((one) => isLocalhost(one) && one.source !== 'default');
+  const isOpened = (one: Address): boolean =>
+    !isLocalhost(one) ||
+    !(isMoved || (isNamed && rows.some((row) => row === one && row.source === 'default')));
+  return { ...setup, described: { ...described, addresses: described.addresses.filter(isOpened) } };
 }
 
 function otherThan(first: ExecSetup): DescribedServer {

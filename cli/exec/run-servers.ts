@@ -2,6 +2,7 @@
 
 import type { ValkeyServer } from '../../in-process/index.js';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
+import { TestConsole } from '../../in-process/test-console.js';
 import type { Routes } from '../../redirect/routes.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import { loopIterations } from '../../runtime/event-loop.js';
@@ -90,10 +91,18 @@ export class RunServers {
     prepareOutages(server, this.run);
   };
 
-  /** For a command that has waited for the engine: prints the consoles' URLs, and adds the names of clusters to its routes. */
+  /** The URL of each server's console. Under `up`, one without `http-port` gets a free port. */
+  async openConsoles(): Promise<string[]> {
+    const open = async ({ deployment }: RunningServer): Promise<string | []> =>
+      this.args.isUp
+        ? (await TestConsole.open([...new Set([deployment.primary, ...deployment.nodes])], true))
+            .url
+        : [];
+    return (await Promise.all(this.running.map((one) => consoleUrlOf(one) ?? open(one)))).flat();
+  }
+
+  /** For a command that has waited for the engine: adds the names of clusters to its routes. */
   prepare(routes: Routes): Promise<Routes> {
-    for (const url of this.running.flatMap((one) => consoleUrlOf(one) ?? []))
-      tell(`the console is at ${url}`);
     return withClusterNames(routes, this.running, this.run);
   }
 
@@ -112,6 +121,7 @@ export class RunServers {
     { code, hasStarted }: CommandResult,
     routes: Routes,
     interrupts: Interrupts,
+    recordEmpty: (isEmpty: readonly boolean[]) => void,
   ): Promise<number> {
     const { args, hints } = this;
     // The last client may not have been accepted yet.
@@ -129,7 +139,11 @@ export class RunServers {
     const failure = `The command exited with code ${code}.\n${summary}`;
     if (command !== null && (code !== 0 || isRejected))
       this.report?.write(command[0], failure, isRejected);
-    const isSaved = await saveAll(this.running, tell);
+    const empty = this.running.map(({ deployment }) =>
+      deployment.nodes.every((one) => !one.isClosed && one.engine.context.keyspace.size === 0),
+    );
+    const isSaved = await saveAll(this.running);
+    if (isSaved) recordEmpty(empty);
     if (summary !== '') tell(summary);
     if (!isSaved) tell('the data could not be saved');
     if (isRejected && code === 0) tell('the run fails because of --strict');

@@ -17,13 +17,13 @@ import { bindAddress } from '../../server/network/bind-addresses.js';
 import { openUnixSocket } from '../../server/network/open-ports.js';
 import type { StartupPlan } from '../../server/startup/plan.js';
 import { Deployment } from '../../testkit/project/deployment.js';
+import { storePrimary } from '../../testkit/project/roles.js';
 import { provideModuleApi } from '../common/module-api.js';
 import { makeLog } from '../common/program-log.js';
 import type { ExecArguments } from './arguments.js';
 import { addClockCommand } from './clock-command.js';
 import type { ServedPorts } from './environment.js';
 import type { ListenPlan } from './listen-plan.js';
-import { recordPrimary, returnDataToFirst } from './promoted.js';
 import { type ExecSetup, failureOf } from './setup.js';
 import { isWithoutIpv6 } from './sockets.js';
 
@@ -73,7 +73,6 @@ export async function startServers(
   const { sockets } = listening;
   try {
     const timed = onTimeline(plan, keepsData ? null : timeline);
-    if (keepsData) await returnDataToFirst(timed);
     const deployment = new Deployment(described, options, timed, listening);
     await deployment.ready;
     warnOfIgnoredSettings(deployment.nodes[0], listening);
@@ -88,7 +87,7 @@ export async function startServers(
     if (keepsData) saveReplicas(deployment, plan);
     else timeline.push(...deployment.servers);
     const portAt = (address: Address) => deployment.serverAt(address).port;
-    const { restPort } = deployment.nodes[0].web;
+    const { restPort } = deployment.primary.web;
     return { deployment, plan, portAt, restPort, servers: deployment.servers, setup, sockets };
   } catch (cause) {
     throw failureOf(described, cause);
@@ -117,8 +116,14 @@ async function listenAt({ engine, tlsPort }: ValkeyServer, address: Address): Pr
  * A replica gets its data from memory, so its RDB file is missing or from an earlier run. If it crashed as a primary, that
  * file would replace the stored data. So it saves when it is promoted, and at startup if Sentinels could promote it later.
  */
-function saveReplicas({ nodes, sentinels }: Deployment, plan: StartupPlan): void {
-  for (const [index, node] of nodes.entries()) {
+function saveReplicas(
+  { directories, nodes, primary, sentinels }: Deployment,
+  plan: StartupPlan,
+): void {
+  const record = (node: ValkeyServer): void =>
+    storePrimary(plan, directories[nodes.indexOf(node)] as number);
+  if (sentinels.length > 0) record(primary);
+  for (const node of nodes) {
     const save = (): void => {
       const { context, rdbSave } = node.engine;
       if (!context.config.values.appendonly && context.dataset.isSettled)
@@ -127,10 +132,12 @@ function saveReplicas({ nodes, sentinels }: Deployment, plan: StartupPlan): void
     if (sentinels.length > 0 && node.engine.context.isReplica) save();
     node.lifetime.onRoleChange = () => {
       const { context } = node.engine;
-      if (context.isReplica) return;
-      save();
-      if (sentinels.length > 0)
-        context.attempt('while the new primary was recorded', () => recordPrimary(plan, index));
+      // The Sentinels undo a promotion that they have not asked for.
+      const primaries = nodes.filter((one) => !one.isClosed && !one.engine.context.isReplica);
+      const next = context.isReplica ? primaries.length === 1 && primaries[0] : node;
+      if (!context.isReplica) save();
+      if (next && sentinels.length > 0)
+        context.attempt('while the new primary was recorded', () => record(next));
     };
   }
 }
@@ -180,26 +187,19 @@ export function showTrueSettings(
 }
 
 export function consoleUrlOf({ deployment }: RunningServer): string | undefined {
-  const { httpBind, httpPort, tlsPort } = deployment.nodes[0].engine.context.config.values;
+  const { httpBind, httpPort, tlsPort } = deployment.primary.engine.context.config.values;
   const address = formatAddress({ host: hostKey(bindAddress(httpBind).host), port: httpPort });
   return httpPort === 0 ? undefined : `${tlsPort === 0 ? 'http' : 'https'}://${address}`;
 }
 
 /** Closes the servers, which saves the data of those that keep it. @returns Whether all of it is saved. */
-export async function saveAll(
-  running: readonly RunningServer[],
-  tell: (text: string) => void,
-): Promise<boolean> {
+export async function saveAll(running: readonly RunningServer[]): Promise<boolean> {
   const kept = running.filter(({ setup }) => setup.keepsData);
   const results = await Promise.allSettled(
-    kept.map(async ({ deployment, plan }) => {
+    kept.map(async ({ deployment }) => {
       for (const node of deployment.nodes) await node.lifetime.endOutage();
       const closed = await Promise.allSettled(deployment.nodes.map((node) => node.close()));
       for (const result of closed) if (result.status === 'rejected') throw result.reason;
-      await returnDataToFirst(plan).catch((error) => {
-        tell(error.message);
-        throw error;
-      });
     }),
   );
   // A server that is still open would save at exit.

@@ -64,7 +64,10 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
     const { clusterEnabled, port } = config.values;
     return {
       described,
-      plan: index > 0 && names.includes('dir') ? planIn(plan, `server-${index}`) : plan,
+      plan:
+        readsDir && !described.hasUsualAddresses && index > 0
+          ? planIn(plan, `server-${index}`)
+          : plan,
       options: {
         // A lone node would have no slots, and no bus through which to get any.
         ...(clusterEnabled && options.replicas === undefined && { shards: 1 }),

@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns';
 import { once } from 'node:events';
 import net from 'node:net';
-import { directoriesOf } from '../../persistence/project/env-paths.js';
+import { dirname } from 'node:path';
 import {
   type Address,
   addressKey,
@@ -24,10 +24,12 @@ import { SystemClock } from '../../runtime/clock.js';
 import { isOwnAddress } from '../../runtime/listen.js';
 import { codeOf } from '../../runtime/thrown.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../server/network/bind-addresses.js';
-import { runningUp } from '../../testkit/project/development.js';
+import { developmentDirectory, upAt } from '../../testkit/project/development.js';
 import { shellQuoted } from './node-wrapper.js';
 
 const PROBE_TIMEOUT_MS = 1000;
+const OTHER_PORT =
+  '  Choose another port: with --port for the first server, or in the variable or the project file that names this one.';
 
 /** The paths by which clients may know the Unix sockets among these addresses. */
 export function socketPaths(addresses: readonly Address[]): string[] {
@@ -99,26 +101,25 @@ export async function checkAddresses(
   const taken = await Promise.all(addresses.map(isTaken));
   const found = addresses.filter((_, i) => taken[i]);
   if (found.length === 0) return;
-  const up = directoriesOf(process.cwd()).map(runningUp).findLast(Boolean);
-  const ofUp = found.filter((one) => up?.addresses.map(addressKey).includes(addressKey(one)));
-  const others = found.filter((one) => !ofUp.includes(one));
-  const listOf = (some: readonly Address[]): string => some.map(formatAddress).join(', ');
-  const causes = [
-    ...(ofUp.length > 0
-      ? [`this project's own development server, valkey-ts up, listens at ${listOf(ofUp)}`]
-      : []),
-    ...(others.length > 0 ? [`another process listens at ${listOf(others)}`] : []),
-  ].join(', and ');
+  const [cwd, own] = [process.cwd(), developmentDirectory(process.cwd())];
+  const byOwner = Map.groupBy(found, (one) => (isLocal(one) ? upAt(one.port, cwd) : undefined));
+  const nameOf = (directory: string | undefined): string =>
+    directory === undefined
+      ? 'another process'
+      : directory === own
+        ? "this project's own development server, valkey-ts up,"
+        : `the valkey-ts up of ${dirname(directory)}`;
+  const causes = [...byOwner]
+    .map(([owner, all]) => `${nameOf(owner)} listens at ${all.map(formatAddress).join(', ')}`)
+    .join(', and ');
   // No command is suggested for a stranger: a server without persistence, or a container, could lose its data.
-  const remedies = [
-    ...(ofUp.length > 0
-      ? [`  Stop it with Ctrl+C in its terminal, or with:\n    kill ${up?.pid}`]
-      : []),
-    ...(others.length > 0
-      ? ['  Stop that process once its data is safe, or choose another address.']
-      : []),
-  ];
-  if (given === null) throw new Error([`${causes}.`, ...remedies].join('\n'));
+  const remedies = [...byOwner.keys()].map((directory) =>
+    directory === undefined
+      ? '  Stop that process once its data is safe.'
+      : `  Stop it, which keeps its data:\n    ${directory === own ? '' : `cd ${shellQuoted(dirname(directory))} && `}npx valkey-ts down`,
+  );
+  const otherwise = remedies.map((text) => text.replace('Stop', 'Otherwise, stop'));
+  if (given === null) throw new Error([`${causes}.`, OTHER_PORT, ...otherwise].join('\n'));
   const end = given.includes('--') ? given.indexOf('--') : given.length;
   const words = given.filter((word, i) => i > end || word !== '--listen');
   // A configuration file must stay the first argument.
@@ -133,7 +134,7 @@ export async function checkAddresses(
       `    npx valkey-ts exec ${command.join(' ')}`,
       '  To make that the default, put this into valkey-ts.config.json:',
       '    { "listen": false }',
-      ...remedies.map((text) => text.replace('Stop', 'Otherwise, stop')),
+      ...otherwise,
     ].join('\n'),
   );
 }

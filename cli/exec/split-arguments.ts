@@ -4,6 +4,7 @@ import { PARAMETERS, parameterNamed } from '../../server/config/parameters/table
 
 const WITHOUT_VALUE = [
   'bundle',
+  'detach',
   'explain',
   'help',
   'isolate',
@@ -38,6 +39,7 @@ export function splitArguments(args: readonly string[]): SplitArguments {
     const word = rest.shift() as string;
     const [, name, value] = /^--([\w.-]+)(?:=(.*))?$/s.exec(word) ?? [];
     options.push(...(value === undefined ? [word] : [`--${name}`, value]));
+    if (word === '-d') continue;
     if (name !== undefined && WITHOUT_VALUE.includes(name)) {
       const hasBoolean = /^(yes|no|true|false)$/.test(rest[0] ?? '') && rest.length > 1;
       if (value !== undefined || hasBoolean) throw new Error(`--${name} takes no value`);
@@ -56,7 +58,8 @@ export function splitArguments(args: readonly string[]): SplitArguments {
 
 function hasOneValue(name: string): boolean {
   const parameter = parameterNamed(name);
-  if (parameter === undefined) return ['shards', 'replicas', 'include'].includes(name);
+  if (parameter === undefined)
+    return ['shards', 'replicas', 'include', 'moved', 'removed'].includes(name);
   return !PARAMETERS.get(parameter)?.manyWords;
 }
 

@@ -1,80 +1,219 @@
-/** What `valkey-ts up` adds to `exec`: its directory, its record, and a run without a command. */
-
+/** What `valkey-ts up` adds to `exec`: its directory, its record, its console, and a run without a command. */
+import { hash } from 'node:crypto';
+import { dirname, join, relative, resolve } from 'node:path';
+import { isatty } from 'node:tty';
 import { tell } from '../../in-process/report/failures.js';
+import { PROJECT_FILE, subdirectoriesOf } from '../../persistence/project/env-paths.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
-import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
-import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
+import { type Address, addressKey, formatAddress, loopbackAt } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
+import { type Routes, routedPort } from '../../redirect/routes.js';
+import { SystemClock } from '../../runtime/clock.js';
+import { isThere } from '../../runtime/probes.js';
 import { systemErrorText } from '../../runtime/strerror.js';
+import { hasData } from '../../testkit/project/data-directory.js';
 import {
   developmentDirectory,
+  lastUp,
   makeDevelopmentDirectory,
+  projectChain,
+  reasonToStop,
   recordUp,
+  UP_DIRECTORY,
+  type UpRecord,
 } from '../../testkit/project/development.js';
 import { addressesOf } from '../../testkit/project/project-file.js';
 import type { ExecArguments } from './arguments.js';
 import type { RunningCommand } from './command.js';
+import { shellQuoted } from './node-wrapper.js';
+import type { RunPlan } from './run-plan.js';
 import type { RunningServer } from './servers.js';
 
-const ENDING_SIGNALS = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const;
+/** Has the name of the log in the process that `up -d` has started. */
+export const LOG_VARIABLE = 'VALKEY_TS_UP_LOG';
+export const POLL_MS = 25;
 
-/** Gives `up` its directory, unless `--dir` names one. That of a file is a real server's, or belongs to the tests. */
-export function withDevelopmentDirectory(args: ExecArguments): ExecArguments {
-  const directory = developmentDirectory(process.cwd());
-  if (args.explains) return { ...args, directory: args.directory ?? directory };
+const shown = (path: string): string => shellQuoted(relative('.', path) || '.');
+/** Only a server in a subdirectory may have data, after others were removed. */
+const keepsData = (directory: string): boolean => hasData(directory, [], /^server-/);
+
+/**
+ * Gives `up` its directory, unless `--dir` names one. That of a file is a real server's, or belongs to the tests.
+ *
+ * @throws {Error} When it would start empty beside the data of an earlier run.
+ */
+export function withDevelopmentDirectory(args: ExecArguments, directory: string): ExecArguments {
+  if (!args.hasDir && !isThere(directory)) checkNeighbours(directory);
   try {
-    makeDevelopmentDirectory(directory);
+    if (!args.explains) makeDevelopmentDirectory(directory);
   } catch (cause) {
     throw new Error(`cannot create ${directory}: ${systemErrorText(cause)}`, { cause });
   }
   if (args.hasDir) return args;
-  args.config.override('dir', byteString(directory));
+  if (args.explains) args.config.moveData(directory);
+  else args.config.override('dir', byteString(directory));
   return { ...args, hasDir: true, parameters: [...args.parameters, 'dir'] };
 }
 
-/** Prints the addresses, and records them until the process exits. */
-export function announce(running: readonly RunningServer[], { config }: ExecArguments): void {
-  const directory = developmentDirectory(process.cwd());
-  const [first] = running as [RunningServer];
-  const addresses = [plainAddressOf(first), ...running.flatMap(({ sockets }) => sockets)];
-  recordUp(directory, { pid: process.pid, addresses });
-  running.forEach(describe);
-  tell(`the data is kept in ${config.path('dir')}`);
+/** A project file that was added or moved changes the directory. One without a project file beside it may be the earlier one. */
+function checkNeighbours(directory: string): void {
+  const home = dirname(directory);
+  if (!isThere(join(home, PROJECT_FILE))) return;
+  const isLeft = (one: string): boolean =>
+    one !== home &&
+    !isThere(join(one, PROJECT_FILE)) &&
+    (one.length < home.length ||
+      (developmentDirectory(dirname(one)) === directory && !isThere(join(one, '.git')))) &&
+    keepsData(join(one, UP_DIRECTORY));
+  const left = [...projectChain(home), ...subdirectoriesOf(home)].filter(isLeft);
+  if (left.length === 0) return;
+  const earlier = left.map((one) => join(one, UP_DIRECTORY));
+  throw new Error(
+    [
+      `an earlier run has kept data in ${earlier.join(' and ')}, but the project's directory is now ${directory}.`,
+      '  To use that data, stop its servers and move it:',
+      ...earlier.map((one) => `    mv ${shown(one)} ${shown(directory)}`),
+      '  To start empty, and leave it where it is:',
+      `    mkdir ${shown(directory)}`,
+    ].join('\n'),
+  );
 }
 
-const plainAddressOf = ({ servers }: RunningServer): Address => ({
-  host: LOOPBACK_ADDRESS,
-  port: servers[0]?.port ?? 0,
-});
+/** For a run without `--dir`. @throws {Error} When the last one has kept its data elsewhere. */
+export function checkLastDirectory(directory: string): void {
+  const last = resolve(directory, lastUp(directory)?.data ?? '');
+  if (last === directory || !keepsData(last)) return;
+  throw new Error(
+    `the last run has kept its data in ${last}. To use it, pass --dir ${shown(last)}. To leave it there, pass --dir ${shown(directory)} once`,
+  );
+}
+
+export function settingsOf({ file }: RunPlan, { given }: ExecArguments): UpRecord['settings'] {
+  const servers = file.servers.map(({ addresses, name, options, sentinel }) => [
+    addresses,
+    name,
+    options,
+    sentinel,
+  ]);
+  const hashOf = (value: unknown): string => hash('sha256', JSON.stringify(value));
+  return { project: hashOf(servers), given: given.length > 0 ? hashOf(given) : undefined };
+}
+
+/** Why the running servers are not those that this command line would start; undefined if they are. One without settings takes any. */
+export function differenceTo(
+  { routes, settings }: UpRecord,
+  plan: RunPlan,
+  args: ExecArguments,
+): string | undefined {
+  const own = settingsOf(plan, args);
+  if (own.project !== settings.project)
+    return 'the project file, or a variable that it names, has changed';
+  if ((own.given ?? settings.given) !== settings.given) return 'they have other settings';
+  const missing = plan.table.find(
+    (one) => routedPort(routes.ports, one) === undefined && !routes.own.includes(addressKey(one)),
+  );
+  return missing && `they do not serve ${formatAddress(missing)}`;
+}
+
+/** Prints where the servers are, and records that until the process exits. @param consoles - A URL for each. */
+export function announce(
+  running: readonly RunningServer[],
+  consoles: readonly string[],
+  { ips, listening, ports, rules }: Routes,
+  own: Pick<UpRecord, 'log' | 'settings'> & { readonly directory: string; readonly data: string },
+): void {
+  const [first] = running as [RunningServer];
+  const { data, directory, ...others } = own;
+  const record: UpRecord = {
+    ...others,
+    pid: process.pid,
+    addresses: [plainAddressOf(first), ...running.flatMap(({ sockets }) => sockets)].map(
+      ({ host, port }) => ({ host, port }),
+    ),
+    isCluster: first.deployment.primary.engine.cluster !== null,
+    lines: running.flatMap((one, i) => [...describe(one), `the console is at ${consoles[i]}`]),
+    data: relative(directory, data),
+    routes: { ips, listening, ports, own: rules.own },
+  };
+  // Whoever waits for the record or for the last line must find the other.
+  if (record.log === undefined) recordUp(directory, record);
+  for (const line of linesOf(directory, record)) tell(line);
+  if (record.log !== undefined) recordUp(directory, record);
+}
+
+export function linesOf(directory: string, { data, lines, log }: UpRecord): string[] {
+  return [
+    ...lines,
+    ...(log ? [`the log is ${join(directory, log)}`] : []),
+    `the data is kept in ${resolve(directory, data)}`,
+  ];
+}
+
+const plainAddressOf = ({ deployment }: RunningServer): Address =>
+  loopbackAt(deployment.primary.port);
 
 /** Without a password, because it is printed. */
-function describe(server: RunningServer): void {
+function describe(server: RunningServer): string[] {
   const { deployment, setup, sockets } = server;
+  const { name } = setup.described;
   const urlOf = (address: Address): string => {
     if (address.port === 0) return address.host;
     const { engine, tlsPort } = deployment.serverAt(address);
-    const role = engine.sentinel ? ' (Sentinel)' : engine.cluster ? ' (cluster)' : '';
+    const role = engine.sentinel
+      ? ' (Sentinel)'
+      : engine.cluster
+        ? ' (cluster)'
+        : engine.context.isReplica
+          ? ' (replica)'
+          : '';
     return `${address.port === tlsPort ? 'rediss' : 'redis'}://${formatAddress(address)}${role}`;
   };
-  tell(
-    `listening at ${(sockets.length > 0 ? sockets : [plainAddressOf(server)]).map(urlOf).join(', ')}`,
-  );
-  const remote = addressesOf(setup.described).filter((one) => !isLocal(one));
-  if (remote.length === 0) return;
-  tell(
-    `not on this machine, so served only to the Node processes of a command after '--': ${remote.map(addressKey).join(', ')}`,
-  );
+  const urls = (sockets.length > 0 ? sockets : [plainAddressOf(server)]).map(urlOf);
+  const remote = addressesOf(setup.described)
+    .filter((one) => !isLocal(one))
+    .map(addressKey);
+  return [
+    `${name ? `${name} is ` : ''}listening at ${urls.join(', ')}`,
+    ...(remote.length > 0
+      ? [
+          `not on this machine, so served only to the Node processes of a command after '--': ${remote.join(', ')}`,
+        ]
+      : []),
+  ];
 }
+
+/** Whether a hangup means that its terminal has gone. Under `nohup`, it has none. */
+export const hasTerminal = (): boolean => [0, 1, 2].some(isatty);
 
 /** Stands for a command that runs until a signal, or until clients have shut all servers down. */
 export function untilStopped(running: readonly RunningServer[]): RunningCommand {
-  let stop = (): void => {};
-  const stopped = new Promise<void>((resolve) => {
-    stop = resolve;
-  });
-  for (const signal of ENDING_SIGNALS) process.removeAllListeners(signal).on(signal, stop);
+  const { promise: stopped, resolve: stop } = Promise.withResolvers<void>();
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.removeAllListeners(signal).on(signal, () => stop());
+  process.removeAllListeners('SIGHUP').on('SIGHUP', hasTerminal() ? () => stop() : () => {});
   const nodes = running.flatMap(({ deployment }) => deployment.nodes);
-  void Promise.allSettled(nodes.map((node) => node.stopped)).then(stop);
+  new SystemClock().every(
+    () => 4 * POLL_MS,
+    () => nodes.every(({ isDown }) => isDown) && stop(),
+  );
   const result = stopped.then(() => ({ code: 0, hasStarted: false }));
   return { result, stop: () => Promise.resolve(stop()).then(() => result) };
+}
+
+/** Ends the run when `down` asks for that. */
+export function obeyDown(directory: string, command: RunningCommand): void {
+  const timer = new SystemClock({ keepsAlive: false }).every(
+    () => 4 * POLL_MS,
+    () => {
+      const reason = reasonToStop(directory);
+      if (reason === undefined) return;
+      timer.cancel();
+      tell(
+        reason === 'request'
+          ? 'stopping, because of valkey-ts down'
+          : `stopping, because ${directory} was deleted`,
+      );
+      void command.stop();
+    },
+  );
 }

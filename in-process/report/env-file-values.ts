@@ -1,6 +1,10 @@
 /** The values in the `.env` files of the project. A test may have loaded any of them, also without `process.env`. */
 import { statSync } from 'node:fs';
-import { directoriesOf, envFilesIn } from '../../persistence/project/env-paths.js';
+import {
+  directoriesOf,
+  envFilesIn,
+  subdirectoriesOf,
+} from '../../persistence/project/env-paths.js';
 import { type OutsideValue, readEnvFile } from '../../persistence/project/env-syntax.js';
 import { MAX_BYTES, readSmallFile, resetTextCount } from '../../persistence/project/small-files.js';
 import { orElse } from '../../runtime/probes.js';
@@ -12,9 +16,11 @@ const LINE = /^[ \t#]*(?:export[ \t]+)?([\w.-]+)[ \t]*(?:=|: )(.*)|^[ \t]*([^#\s
 
 /** Reads up to `MAX_BYTES` in all, the smallest files first. Throws nothing. */
 export function variablesOfFiles(): Variable[] {
-  const files = orElse([], () => envFilesIn(directoriesOf(process.cwd()))).flatMap((path) =>
-    orElse([], () => [{ path, size: statSync(path).size }]),
-  );
+  const files = orElse([], () =>
+    [...directoriesOf(process.cwd()).reverse(), ...subdirectoriesOf(process.cwd())].flatMap(
+      envFilesIn,
+    ),
+  ).flatMap((path) => orElse([], () => [{ path, size: statSync(path).size }]));
   let room = MAX_BYTES;
   return files
     .sort((a, b) => a.size - b.size)

@@ -13,28 +13,34 @@ const NOT_SEARCHED = /^(\.|(node_modules|vendor|venv|target|dist|build|coverage|
 const MAX_DEPTH = 3;
 const MAX_DIRECTORIES = 500;
 
+/** The directory, and then its parents. */
+export function parentsOf(cwd: string): string[] {
+  return dirname(cwd) === cwd ? [cwd] : [cwd, ...parentsOf(dirname(cwd))];
+}
+
 /** From the root of the project down to the working directory. */
 export function directoriesOf(cwd: string): string[] {
-  const parents = [cwd];
-  for (let at = cwd; dirname(at) !== at; at = dirname(at)) parents.push(dirname(at));
+  const parents = parentsOf(cwd);
   const rootBy = (name: string): number => parents.findIndex((one) => isThere(join(one, name)));
   return parents.slice(0, Math.max(0, rootBy('.git'), rootBy(PROJECT_FILE)) + 1).reverse();
 }
 
-export function envFilesIn(directories: readonly string[]): string[] {
-  const queue = directories
-    .toReversed()
-    .map((path, i) => ({ path, depth: i === 0 ? 0 : MAX_DEPTH }));
-  const paths: string[] = [];
+/** Those that may be packages of a workspace, the nearest first. */
+export function subdirectoriesOf(root: string): string[] {
+  const queue = [{ path: root, depth: 0 }];
   for (const { depth, path } of queue) {
-    for (const entry of entriesOf(path)) {
-      const hasRoom = depth < MAX_DEPTH && queue.length < MAX_DIRECTORIES;
-      if (!entry.isDirectory() && ENV_FILE.test(entry.name)) paths.push(join(path, entry.name));
-      else if (entry.isDirectory() && hasRoom && !NOT_SEARCHED.test(entry.name))
-        queue.push({ path: join(path, entry.name), depth: depth + 1 });
-    }
+    const names = depth < MAX_DEPTH ? entriesOf(path).filter((one) => one.isDirectory()) : [];
+    for (const { name } of names.filter((one) => !NOT_SEARCHED.test(one.name)))
+      if (queue.length < MAX_DIRECTORIES) queue.push({ path: join(path, name), depth: depth + 1 });
   }
-  return paths;
+  return queue.slice(1).map(({ path }) => path);
+}
+
+export function envFilesIn(directory: string): string[] {
+  const entries = entriesOf(directory).filter(
+    (one) => !one.isDirectory() && ENV_FILE.test(one.name),
+  );
+  return entries.map(({ name }) => join(directory, name));
 }
 
 const entriesOf = (path: string): Dirent[] =>

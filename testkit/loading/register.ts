@@ -20,6 +20,7 @@ import {
 } from '../../redirect/variables.js';
 import { EMULATE_VALUES } from '../../server/config/parameters/emulate.js';
 import { planAddresses } from '../project/address-plan.js';
+import { besideUp } from '../project/beside-up.js';
 import { derivedNames } from '../project/file-variables.js';
 import { namedIn, pointVariables, realIn, unsetIn } from '../project/point-variables.js';
 import { findProjectFile, NO_FILE, type ProjectFile } from '../project/project-file.js';
@@ -44,7 +45,10 @@ interface Served extends ServedAddress {
 }
 
 class EnvironmentPreset implements Preset {
-  readonly file = findProjectFile(process.cwd(), { ...project.preferred, ...process.env });
+  readonly file = besideUp(
+    findProjectFile(process.cwd(), { ...project.preferred, ...process.env }),
+    false,
+  );
   isDormant = isChildOfTest();
   isUndecided = false;
   /** By `addressKey`. Each has had a row in the table of addresses, which a test may have released since. */

@@ -7,7 +7,7 @@ import { DATA_NAMES } from '../../server/config/file-path.js';
 import { isOfUp } from './development.js';
 
 /** What a server or a cluster stores in `dir` by default. */
-const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0)$/;
+const DATA_NAME = /\.(rdb|aof)$|^(appendonlydir|node-0|replica-\d+)$/;
 
 /**
  * Makes `dir` start at the project file. Version 0.5.0 started it at the working directory, so data there takes priority.
@@ -39,11 +39,12 @@ export function anchorDir(
   return `${here} has data, so it is used instead of ${atFile}, the dir of ${file}. Move that data to use one directory everywhere`;
 }
 
-function hasData(directory: string, names: readonly unknown[]): boolean {
+/** @param names - Further names of data files. */
+export function hasData(directory: string, names: readonly unknown[], pattern?: RegExp): boolean {
   try {
     return new SystemDisk()
       .list(directory)
-      .some((name) => DATA_NAME.test(name) || names.includes(name));
+      .some((name) => DATA_NAME.test(name) || names.includes(name) || pattern?.test(name));
   } catch (cause) {
     // A file has that name.
     if (codeOf(cause) === 'ENOTDIR') return false;

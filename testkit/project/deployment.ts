@@ -1,6 +1,6 @@
 /** Starts one entry of `valkey-ts.config.json`: a server, a cluster, or a primary with replicas and Sentinels. */
 
-import type { ClusterOptions } from '../../api/index.js';
+import type { ClusterOptions, ServerOptions } from '../../api/index.js';
 import { startNodes } from '../../in-process/cluster/start.js';
 import {
   createSentinel,
@@ -9,11 +9,12 @@ import {
   type ValkeyServer,
 } from '../../in-process/index.js';
 import type { StartupPlan } from '../../in-process/plan.js';
-import { planOfReplica } from '../../in-process/plan.js';
+import { planOfNode } from '../../in-process/plan.js';
 import type { Reported } from '../../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../../in-process/start.js';
 import { type Address, addressKey, isLocalhost, localPorts } from '../../redirect/address.js';
 import { type DescribedSentinel, type DescribedServer, sentinelCount } from './project-file.js';
+import { storedPrimary } from './roles.js';
 
 /** The ports of the nodes and of the Sentinels, in order. Unless a list is empty, the remaining ones get free ports. */
 export interface ListedPorts {
@@ -23,8 +24,12 @@ export interface ListedPorts {
 
 export class Deployment {
   readonly described: DescribedServer;
-  /** The primaries come first. The first node exists immediately, and the others when `ready` has resolved. */
+  /** A cluster's primaries come first. `primary` exists immediately, and the others when `ready` has resolved. */
   readonly nodes: [ValkeyServer, ...ValkeyServer[]];
+  /** The first node, unless a failover of an earlier run has chosen another. */
+  readonly primary: ValkeyServer;
+  /** For each node, the number of its directory: see roles.ts. */
+  readonly directories: readonly number[] = [];
   readonly sentinels: ValkeySentinel[] = [];
   readonly ready: Promise<void>;
   private readonly ports: ListedPorts;
@@ -44,21 +49,43 @@ export class Deployment {
     if (sentinel === undefined && (shards ?? replicas) !== undefined) {
       const { cluster, ready } = startNodes(plan, options, clockOf(options.clock), ports.nodePorts);
       this.nodes = [...cluster.nodes] as typeof this.nodes;
+      this.primary = this.nodes[0];
       this.cluster = cluster;
       this.ready = ready;
       return;
     }
-    const port = ports.nodePorts[0] ?? options.port ?? 0;
-    const { server, ready } = startPlanned(plan, { ...options, port });
+    const stored = storedPrimary(plan);
+    const count = 1 + (replicas ?? 0);
+    // Without its node, the newest files are those of the first one.
+    this.directories = Array.from({ length: count }, (_, i) =>
+      i === 0 && stored >= count ? stored : i,
+    );
+    const first = this.directories.indexOf(stored);
+    const start = (index: number, own: ServerOptions) => {
+      const port = ports.nodePorts[index] ?? (index === 0 ? options.port : 0) ?? 0;
+      return startPlanned(planOfNode(plan, index, this.directories[index] as number), {
+        ...options,
+        ...own,
+        port,
+      });
+    };
+    const { server, ready } = start(first, {});
+    this.primary = server;
     this.nodes = [server];
     this.ready = ready.then(async () => {
-      for (let i = 1; i <= (replicas ?? 0); i++) await this.startReplica(i, plan, options);
+      for (let i = 0; i < count; i++) {
+        if (i === first) continue;
+        const replica = start(i, { clock: server.clock, data: {}, replicaOf: server });
+        this.nodes.splice(i, 0, replica.server);
+        await replica.ready;
+      }
       if (sentinel !== undefined) await this.startSentinels(sentinel);
     });
   }
 
+  /** `primary` comes first. */
   get servers(): ValkeyServer[] {
-    return [...this.nodes, ...this.sentinels];
+    return [...new Set([this.primary, ...this.nodes, ...this.sentinels])];
   }
 
   /** For a report: the events of all servers, and the data of the primaries. */
@@ -66,7 +93,8 @@ export class Deployment {
     const { cluster, nodes, sentinels } = this;
     if (cluster !== undefined) return cluster.reported();
     if (sentinels.length === 0) return [nodes[0].reported('')];
-    const primary = this.promotedNode ?? nodes[0];
+    const primary =
+      nodes.find((node) => sentinels.some((one) => one.isPrimary(node))) ?? this.primary;
     return [
       ...nodes.map((node, i) => ({
         ...node.reported(`node ${i}`),
@@ -76,21 +104,17 @@ export class Deployment {
     ];
   }
 
-  /** The replica that a Sentinel has made the primary, if any. */
-  private get promotedNode(): ValkeyServer | undefined {
-    return this.nodes.slice(1).find((node) => this.sentinels.some((one) => one.isPrimary(node)));
-  }
-
   /** The server that one of the described addresses leads to. */
   serverAt(address: Address): ValkeyServer {
     const { addresses, hasUsualAddresses, sentinel } = this.described;
     const port = isLocalhost(address) ? address.port : -1;
     const listener = this.servers.find((server) => server.port === port);
-    if (listener !== undefined || sentinel === undefined) return listener ?? this.nodes[0];
-    const inOrder = (servers: readonly ValkeyServer[], listed: readonly Address[]) =>
-      servers[Math.max(0, localPorts(listed).indexOf(port))] ?? this.nodes[0];
-    if (this.hasSentinelAt(address)) return inOrder(this.sentinels, sentinel.addresses);
-    return inOrder(this.nodes, hasUsualAddresses ? [] : addresses);
+    if (listener !== undefined || sentinel === undefined) return listener ?? this.primary;
+    if (this.hasSentinelAt(address))
+      return (
+        this.sentinels[Math.max(0, localPorts(sentinel.addresses).indexOf(port))] ?? this.primary
+      );
+    return this.nodes[localPorts(hasUsualAddresses ? [] : addresses).indexOf(port)] ?? this.primary;
   }
 
   hasSentinelAt(address: Address): boolean {
@@ -99,17 +123,8 @@ export class Deployment {
     );
   }
 
-  private startReplica(index: number, plan: StartupPlan, options: ClusterOptions): Promise<void> {
-    const [primary] = this.nodes;
-    const port = this.ports.nodePorts[index] ?? 0;
-    const own = { clock: primary.clock, data: {}, port, replicaOf: primary };
-    const { server, ready } = startPlanned(planOfReplica(plan, index), { ...options, ...own });
-    this.nodes.push(server);
-    return ready;
-  }
-
   private async startSentinels({ addresses, name, ...options }: DescribedSentinel): Promise<void> {
-    const [primary] = this.nodes;
+    const { primary } = this;
     const count = sentinelCount(addresses);
     for (let i = 0; i < count; i++) {
       const sentinel = await createSentinel({

@@ -1,69 +1,155 @@
 /**
- * The directory in which `valkey-ts up` keeps the data of a project, and the record there by which other programs recognize it.
+ * The directory in which `valkey-ts up` keeps the data of a project, and the files there by which other programs find and stop it.
  * This file must not import the engine.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { directoriesOf, PROJECT_FILE } from '../../persistence/project/env-paths.js';
+import { PROJECT_FILE, parentsOf } from '../../persistence/project/env-paths.js';
+import { replaceFile } from '../../persistence/replace-file.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { isLocked, takeLock } from '../../persistence/system-lock.js';
+import { byteString } from '../../protocol/bytes/bytes.js';
 import type { Address } from '../../redirect/address.js';
+import type { Routes } from '../../redirect/routes.js';
 import { isThere, orElse } from '../../runtime/probes.js';
 
-const DIRECTORY = '.valkey';
-/** It stays after the server has stopped, and marks the directory. */
+export const UP_DIRECTORY = '.valkey';
+/** It stays after the servers have stopped, and marks the directory. It is locked while they answer. */
 const RECORD = 'up.json';
+/** The lock of the one process that may start or serve them, or delete their data. */
+export const OWNER_LOCK = 'up';
+/** Asks them to stop. Unlike a signal, that reaches no stranger, and lets them save on Windows too. */
+const STOP_REQUEST = 'up.stop';
 
-export interface RunningUp {
+/** What the last `up` has recorded. Paths start at its directory. */
+export interface UpRecord {
   readonly pid: number;
   /** Where it listens. The first address is a plain port of the first server. */
   readonly addresses: readonly Address[];
+  readonly isCluster: boolean;
+  /** A line for each server and console. */
+  readonly lines: readonly string[];
+  readonly data: string;
+  /** Set if it runs in the background. */
+  readonly log?: string | undefined;
+  /** Hashes of the project file, and of the command line if that had settings. */
+  readonly settings: { readonly project: string; readonly given?: string | undefined };
+  /** For a command that joins it. */
+  readonly routes: Pick<Routes, 'ips' | 'listening' | 'ports'> & {
+    readonly own: readonly string[];
+  };
+  readonly exitCode?: number;
 }
 
-/** The directory of the project file, if there is one. */
-export function projectDirectory(cwd: string): string | undefined {
-  return directoriesOf(cwd).findLast((one) => isThere(join(one, PROJECT_FILE)));
+/** From the working directory up to the root of its project. A worktree is a project of its own, wherever it is. */
+export function projectChain(cwd: string): string[] {
+  const isWorktree = (one: string): boolean =>
+    orElse(false, () =>
+      /[\\/]worktrees[\\/][^\\/]+$/.test(readFileSync(join(one, '.git'), 'utf8').trim()),
+    );
+  const parents = parentsOf(cwd);
+  const rootBy = (name: string): number => parents.findIndex((one) => isThere(join(one, name)));
+  const [git, file] = [rootBy('.git'), rootBy(PROJECT_FILE)];
+  const root = git >= 0 && isWorktree(parents[git] as string) ? git : Math.max(git, file);
+  return parents.slice(0, Math.max(0, root < 0 ? rootBy('package.json') : root) + 1);
 }
 
+/** The nearest one that has been used, or that would be beside a project file. Otherwise that of the working directory. */
 export function developmentDirectory(cwd: string): string {
-  return join(projectDirectory(cwd) ?? cwd, DIRECTORY);
+  const isHome = (one: string): boolean =>
+    isThere(join(one, PROJECT_FILE)) || isThere(join(one, UP_DIRECTORY, RECORD));
+  return join(projectChain(cwd).find(isHome) ?? cwd, UP_DIRECTORY);
 }
 
 /** Creates the directory, and keeps it out of git. @throws {Error} The system's error. */
 export function makeDevelopmentDirectory(directory: string): void {
   mkdirSync(directory, { recursive: true });
   const ignored = join(directory, '.gitignore');
-  if (!existsSync(ignored)) writeFileSync(ignored, '*\n');
+  if (!isThere(ignored)) writeFileSync(ignored, '*\n');
 }
 
-/** Records an `up` until its process ends. If another one of the project runs, the record stays that one's. */
-export function recordUp(directory: string, running: RunningUp): void {
-  const lock = takeLock(directory, RECORD);
-  if (lock === null) return;
-  const write = (record: RunningUp | null): void =>
-    writeFileSync(
-      join(directory, RECORD),
-      JSON.stringify(record, ['pid', 'addresses', 'host', 'port']),
-    );
-  process.once('exit', () => {
-    orElse(undefined, () => write(null));
-    lock.release();
-  });
-  write(running);
-}
-
-/** Whether a directory has data of `up`: that of its first server, or of a later one. */
+/** Whether a directory has data of `up`: that of one server, or of another beside it. */
 export function isOfUp(path: string): boolean {
   const full = resolve(path);
   return [full, dirname(full)].some(
-    (one) => basename(one) === DIRECTORY && isThere(join(one, RECORD)),
+    (one) => basename(one) === UP_DIRECTORY && isThere(join(one, RECORD)),
   );
 }
 
-/** The `up` of the project, if it runs. One that was killed has left its record, but not its lock. */
-export function runningUp(cwd: string): RunningUp | undefined {
-  const directory = developmentDirectory(cwd);
-  return orElse(undefined, () => {
-    const record: RunningUp | null = JSON.parse(readFileSync(join(directory, RECORD), 'utf8'));
-    return Array.isArray(record?.addresses) && isLocked(directory, RECORD) ? record : undefined;
+/** Undefined if no `up` has served there, or only that of 2.0.0. */
+export function lastUp(directory: string): UpRecord | undefined {
+  const record = orElse(null, () => JSON.parse(readFileSync(join(directory, RECORD), 'utf8')));
+  return record?.routes ? record : undefined;
+}
+
+/** The `up` of a directory, if its servers answer. One that was killed has left its record, but not its lock. */
+export function runningUp(directory: string): UpRecord | undefined {
+  return orElse(false, () => isLocked(directory, RECORD)) ? lastUp(directory) : undefined;
+}
+
+/** Whether an `up` starts, serves or stops there. */
+export function hasOwner(directory: string): boolean {
+  return isLocked(directory, OWNER_LOCK);
+}
+
+/** Makes this process the only `up` of the directory until it exits. @returns False if another one is. */
+export function becomeOwner(directory: string): boolean {
+  const lock = takeLock(directory, OWNER_LOCK);
+  if (lock === null) return false;
+  rmSync(join(directory, STOP_REQUEST), { force: true });
+  process.once('exit', lock.release);
+  return true;
+}
+
+/** Call it as the owner, when the servers answer. @throws {Error} When the record cannot be written. */
+export function recordUp(directory: string, record: UpRecord): void {
+  const write = (more = {}): void =>
+    replaceFile(
+      new SystemDisk(),
+      join(directory, RECORD),
+      byteString(JSON.stringify({ ...record, ...more })),
+    );
+  write();
+  const lock = takeLock(directory, RECORD);
+  const signs = portsOf(record).map(signOf);
+  // A sign only improves messages, and that of another user cannot be replaced.
+  const removeSigns = (): void => {
+    for (const path of signs) orElse(undefined, () => rmSync(path));
+  };
+  removeSigns();
+  for (const path of signs) orElse(undefined, () => writeFileSync(path, directory, { flag: 'wx' }));
+  process.prependOnceListener('exit', (exitCode) => {
+    removeSigns();
+    if (isThere(join(directory, RECORD))) orElse(undefined, () => write({ exitCode }));
+    lock?.release();
   });
+}
+
+/** All of its TCP ports, also those for TLS and `http-port`. */
+function portsOf({ addresses, routes }: UpRecord): number[] {
+  const own = routes.own.map((key) => Number(/^localhost:(\d+)$/.exec(key)?.[1]));
+  return [...new Set([...addresses.map(({ port }) => port), ...own])].filter(Boolean);
+}
+
+/** The file that names the directory of the `up` at a port, for programs of other projects. */
+const signOf = (port: number): string => join(tmpdir(), `valkey-ts-up-${port}`);
+
+/** The directory of the `up`, of any project, that listens at a local port. */
+export function upAt(port: number, cwd: string): string | undefined {
+  const named = orElse([], () => [readFileSync(signOf(port), 'utf8')]);
+  return [developmentDirectory(cwd), ...named].find((directory) => {
+    const record = runningUp(directory);
+    return record !== undefined && portsOf(record).includes(port);
+  });
+}
+
+export function requestStop(directory: string): void {
+  writeFileSync(join(directory, STOP_REQUEST), '');
+}
+
+/** Why the owner must stop; undefined if it need not. Without its directory, nothing could find it. */
+export function reasonToStop(directory: string): 'request' | 'deleted' | undefined {
+  if (!isThere(join(directory, RECORD))) return 'deleted';
+  return isThere(join(directory, STOP_REQUEST)) ? 'request' : undefined;
 }

@@ -1,7 +1,11 @@
 /** The `.env` files of a project that belong to the mode of a run. A program may load any of them. */
 import { accessSync, constants } from 'node:fs';
-import { basename, dirname, join, relative, sep } from 'node:path';
-import { directoriesOf, envFilesIn } from '../../persistence/project/env-paths.js';
+import { join, relative, sep } from 'node:path';
+import {
+  directoriesOf,
+  envFilesIn,
+  subdirectoriesOf,
+} from '../../persistence/project/env-paths.js';
 import { type OutsideValue, readEnvFile } from '../../persistence/project/env-syntax.js';
 import { isFile, resetTextCount } from '../../persistence/project/small-files.js';
 import type { Env } from '../../redirect/variables.js';
@@ -62,26 +66,24 @@ export class EnvFiles {
 
   private get subdirectories(): ReadonlyMap<string, readonly string[]> {
     if (this.below !== undefined) return this.below;
-    const [names, other] = [
-      namesFor(this.mode),
-      this.mode === 'test' ? 'development' : 'test',
-    ] as const;
+    const skipped = [...ELSEWHERE, ...WORDS[this.mode === 'test' ? 'development' : 'test']];
     const isOfMode = (path: string): boolean =>
       !relative(this.cwd, path)
         .split(sep)
-        .some((name) => ELSEWHERE.includes(name) || WORDS[other].includes(name));
-    const found = envFilesIn([this.cwd]).filter((path) => names.includes(basename(path)));
-    const directories = found.map(dirname).filter((one) => one !== this.cwd && isOfMode(one));
-    this.below = new Map([...new Set(directories)].sort().map((one) => [one, this.filesIn(one)]));
+        .some((name) => skipped.includes(name));
+    const all = subdirectoriesOf(this.cwd).filter(isOfMode).sort();
+    const found = all.map((one) => [one, this.filesIn(one)] as const);
+    this.below = new Map(found.filter(([, files]) => files.length > 0));
     return this.below;
   }
 
   private filesIn(directory: string): string[] {
     const isReadable = (path: string): boolean =>
       orElse(false, () => isFile(path) && accessSync(path, constants.R_OK) === undefined);
+    const present = envFilesIn(directory);
     return namesFor(this.mode)
       .map((name) => join(directory, name))
-      .filter(isReadable);
+      .filter((path) => present.includes(path) && isReadable(path));
   }
 
   /** @param outer - For references to variables that neither the environment nor these files have. */

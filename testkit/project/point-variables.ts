@@ -64,7 +64,11 @@ export function unsetIn(
   disputed: readonly string[],
 ): string[] {
   const real = sources.flatMap((source) => addressesIn(source)).filter(isRealIn(file));
-  return [...disputed, ...real.flatMap(namesOf)];
+  // A value of the first server would move the other one for a process that reads the file again.
+  const ofOthers = file.servers
+    .slice(1)
+    .flatMap(({ templates = [] }) => templates.join().match(/\w+/g) ?? []);
+  return [...disputed, ...real.flatMap(namesOf), ...ofOthers];
 }
 
 /** @param unset - See `unsetIn`. */

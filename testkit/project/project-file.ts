@@ -78,6 +78,7 @@ export const NO_FILE: ProjectFile = {
 };
 
 interface FileKeys extends Pick<ProjectFile, 'defaults' | 'listen' | 'programs'> {
+  readonly $schema?: string;
   readonly servers?: unknown[];
   readonly allow?: unknown[];
 }
@@ -278,14 +279,8 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
     allowEntry(text, (one) => addressAt(`allow[${i}]`, one, 'allow')),
   );
   checkServers(action, servers);
-  const { defaults, listen, programs } = file;
-  return {
-    servers,
-    allow,
-    ...(listen !== undefined && { listen }),
-    ...(programs && { programs }),
-    ...(defaults && { defaults }),
-  };
+  const { $schema: _, ...others } = file;
+  return { ...others, servers, allow };
 }
 
 function checkServers(action: string, servers: readonly DescribedServer[]): void {

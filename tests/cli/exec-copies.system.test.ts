@@ -170,7 +170,7 @@ for (const ending of ['exit', 'kill']) {
     const options = ['--dir=data', '--appendonly=yes'];
     t.hasStrict(await run(exec(...options, '--', 'node', 'fail-over.cjs')), { stdout: '+OK\n' });
     for (const value of ['late', 'later']) {
-      const result = await run(exec(...options, ...send('SET|order|later|GET')), { PORT: first });
+      const result = await run(exec(...options, ...send('SET|order|later|GET')), { PORT: second });
       t.hasStrict(result, { code: 0, stdout: `${value}\n` });
     }
   });

@@ -139,10 +139,7 @@ t.test('the settings of the standalone server apply, or are reported', async (t)
   const taken = `${(await startDecoy(t)).port}`;
   for (const [args, stderr] of [
     [['--maxmemory', 'lots'], /^error: --maxmemory: argument must be a memory value/],
-    [
-      ['--port', taken],
-      /another process listens at localhost:\d+\.\n {2}Stop that process[^\n]*\n$/,
-    ],
+    [['--port', taken], /another process listens at localhost:\d+\.\n {2}Choose another port/],
     [['--shards', 'x'], /shards must be a whole number/],
     [['--loadmodule', 'missing.mjs'], /missing.mjs failed to load/],
     [['--user', 'app', 'wrong'], /Syntax error/],

@@ -54,9 +54,10 @@ t.test('it keeps every write beside the project file, whatever that says', async
   mkdirSync(join(cwd, 'sub dir'));
   const first = await start([], 'sub dir');
   t.equal(
-    first.printed,
+    first.printed.replace(/:\d+\/\n/, ':PORT/\n'),
     `valkey-ts: up does not use a dir that is set in a file. To choose one, pass --dir
 valkey-ts: listening at redis://localhost:${port}
+valkey-ts: the console is at http://127.0.0.1:PORT/
 valkey-ts: the data is kept in ${cwd}/.valkey\n`,
   );
   t.equal(await ask('incr', 'runs'), '11');
@@ -103,7 +104,7 @@ t.test('a cluster, a Sentinel and a server without a local address survive a cra
     const { printed, stop } = await start();
     t.match(
       printed,
-      /127.0.0.1:\d+\n.*not on this machine.*cache.invalid:6379\n.*\(cluster\), .*\(cluster\)\n.*, .*\(Sentinel\)\n/,
+      /127.0.0.1:\d+\n.*not on this machine.*cache.invalid:6379\n.*\n.*\(cluster\), .*\(cluster\)\n.*\n.*, .*\(Sentinel\)\n/,
     );
     for (const [key, ...address] of [
       ['a'],
@@ -119,24 +120,27 @@ t.test('a cluster, a Sentinel and a server without a local address survive a cra
 t.test('its lock says whether it runs, and not its process ID', async (t) => {
   const { cwd, start, write } = await projectWith(t, {});
   const { stop } = await start();
-  const record = runningUp(cwd);
+  const record = runningUp(join(cwd, '.valkey'));
   write('.valkey/up.json', { ...record, pid: 2 ** 22 + 1 });
-  t.strictSame(runningUp(cwd).addresses, record.addresses);
+  t.strictSame(runningUp(join(cwd, '.valkey')).addresses, record.addresses);
   await stop('SIGKILL');
   write('.valkey/up.json', { ...record, pid: process.pid });
-  t.equal(runningUp(cwd), undefined);
+  t.equal(runningUp(join(cwd, '.valkey')), undefined);
 });
 
 t.test('tests neither see nor change its data', async (t) => {
   const { ask, port, run, start } = await projectWith(t, { config: { dir: '.valkey' } });
   const script = ['-e', `require('./ask.cjs').ask(${port}, 'INCR', 'a').then(console.log)`];
-  const { pid, stop } = await start();
+  const { stop } = await start();
   await ask('set', 'a', '100');
   const own = `this project's own development server, valkey-ts up, listens at localhost:${port}`;
   const beside = await run(exec('--', 'node', ...script));
   t.hasStrict(beside, { code: 1, stdout: '' });
-  t.matchStrict(beside.stderr, new RegExp(`${own}.*--no-listen.*kill ${pid}\n`, 's'));
-  t.matchStrict(await run(up()), { code: 1, stderr: new RegExp(`^valkey-ts: ${own}.\n`) });
+  t.matchStrict(beside.stderr, new RegExp(`${own}.*--no-listen.*npx valkey-ts down\n`, 's'));
+  t.matchStrict(await run(up()), {
+    code: 1,
+    stderr: /^valkey-ts: this project's servers already run/,
+  });
   const tests = [
     exec('--no-listen', '--', 'node', ...script),
     ['node', '--require=valkey-ts/register', ...script],

@@ -8,9 +8,11 @@ import { read } from './pages.js';
 const INTERNAL = [
   'VALKEY_TS_CHARACTER_',
   'VALKEY_TS_CHILD',
+  'VALKEY_TS_CONFIG_OPTIONS',
   'VALKEY_TS_NODES',
   'VALKEY_TS_SHARD',
   'VALKEY_TS_TRIED_NODES',
+  'VALKEY_TS_UP_LOG',
 ];
 
 const variablesIn = (text) => [...new Set(text.match(/\bVALKEY_TS_\w+/g))].sort();

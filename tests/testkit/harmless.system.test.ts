@@ -373,7 +373,7 @@ t.test('a second run with the same dir does not start', async (t) => {
   for (const second of [exec('--dir', 'data', 'echo', 'started'), standalone]) {
     const { code, stderr, stdout } = await run(exec('--dir', 'data', '--', ...second));
     t.equal(code, 1);
-    t.match(stdout + stderr, /Can't use \S+dump.rdb: .* uses it/);
+    t.match(stdout + stderr, /Can't use \S+data(.dump.rdb)?: .* uses it/);
     t.notMatch(stdout, /^started|Ready to accept/m);
   }
 });

@@ -1,0 +1,178 @@
+/** `valkey-ts up -d`, `down` and `status`: they start, stop and describe an `up` in another process. */
+import { spawn } from 'node:child_process';
+import {
+  closeSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { Command } from 'commander';
+import { tell } from '../../in-process/report/failures.js';
+import { isLocked, lockedName, takeLock } from '../../persistence/system-lock.js';
+import { SystemClock, sleep } from '../../runtime/clock.js';
+import { isThere, orElse } from '../../runtime/probes.js';
+import {
+  developmentDirectory,
+  hasOwner,
+  lastUp,
+  OWNER_LOCK,
+  requestStop,
+  runningUp,
+  type UpRecord,
+} from '../../testkit/project/development.js';
+import type { ExecArguments } from './arguments.js';
+import { placeData } from './data-places.js';
+import { ownCommand } from './programs.js';
+import type { RunPlan } from './run-plan.js';
+import { differenceTo, LOG_VARIABLE, linesOf, POLL_MS } from './up.js';
+
+const LOG = 'up.log';
+/** A larger log is put aside at the next startup. */
+const MAX_LOG_BYTES = 1_000_000;
+/** Loading or saving a large dataset takes minutes. */
+const MAX_WAIT_MS = 600_000;
+const SILENT_MS = 5000;
+
+/** @param what - Completes "waiting for the servers to". */
+async function waitFor(what: string, isDone: () => unknown): Promise<void> {
+  const clock = new SystemClock();
+  const endMs = clock.elapsedMs() + MAX_WAIT_MS;
+  const notice = clock.after(SILENT_MS, () => tell(`waiting for the servers to ${what}`));
+  while (!isDone() && clock.elapsedMs() < endMs) await sleep(clock, POLL_MS);
+  notice.cancel();
+  if (clock.elapsedMs() >= endMs)
+    throw new Error(`the servers did not ${what} within 10 minutes. See valkey-ts status`);
+}
+
+/** The running `up`, once any that is starting has succeeded or failed. */
+export async function settledUp(directory: string): Promise<UpRecord | undefined> {
+  await waitFor('start', () => runningUp(directory) ?? !hasOwner(directory));
+  return runningUp(directory);
+}
+
+/** @throws {Error} When they have not stopped cleanly. */
+async function stopUp(directory: string): Promise<void> {
+  const pid = runningUp(directory)?.pid;
+  await waitFor('stop', () => !hasOwner(directory) || requestStop(directory));
+  const last = lastUp(directory);
+  // The exit code of a run with a command is the command's.
+  if (last?.log && last.pid === pid && last.exitCode !== 0)
+    throw new Error(`the servers have stopped with an error. See ${join(directory, last.log)}`);
+}
+
+/** Starts `up` in the background, and returns when its servers answer. One that is outdated is restarted. */
+export async function detach(directory: string, plan: RunPlan, args: ExecArguments): Promise<void> {
+  const running = await settledUp(directory);
+  if (running !== undefined) {
+    const { moved, removed } = args.declared;
+    const difference =
+      differenceTo(running, plan, args) ??
+      (moved.length + removed.length > 0 ? 'their data is to move' : undefined);
+    if (difference === undefined)
+      return ['the servers already run', ...linesOf(directory, running)].forEach(tell);
+    if (running.log === undefined || (running.settings.given && args.given.length === 0))
+      throw new Error(
+        `the servers already run, but ${difference}. Stop them with valkey-ts down, and start them with the settings that you want`,
+      );
+    // An edit that would be rejected must not take them down.
+    placeData(plan, args);
+    tell(`restarting the servers, because ${difference}`);
+    await stopUp(directory);
+  }
+  const path = join(directory, LOG);
+  const sizeOf = (): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  if (sizeOf() > MAX_LOG_BYTES) renameSync(path, `${path}.old`);
+  const [start, log] = [sizeOf(), openSync(path, 'a', 0o600)];
+  const [file, ...words] = [...ownCommand(), 'up', ...args.inForeground];
+  const env = { ...process.env, [LOG_VARIABLE]: LOG };
+  const child = spawn(file as string, words, {
+    detached: true,
+    env,
+    stdio: ['ignore', log, log],
+    windowsHide: true,
+  });
+  closeSync(log);
+  let hasEnded = false;
+  child
+    .on('exit', () => (hasEnded = true))
+    .on('error', ({ message }) => {
+      tell(message);
+      hasEnded = true;
+    });
+  await waitFor('start', () => hasEnded || runningUp(directory)?.pid === child.pid);
+  child.unref();
+  // Another `up` may have been quicker.
+  const record = hasEnded ? await settledUp(directory) : undefined;
+  if (record !== undefined) return detach(directory, plan, args);
+  process.stderr.write(readFileSync(path).subarray(start));
+  if (hasEnded) process.exitCode = 1;
+}
+
+export async function down(given: readonly string[]): Promise<void> {
+  const { volumes } = new Command('valkey-ts down')
+    .description("Stops the project's development servers. Their data stays. See docs/up.md.")
+    .option('-v, --volumes', 'also delete their data')
+    .parse(given, { from: 'user' })
+    .opts();
+  const directory = developmentDirectory(process.cwd());
+  const isRunning = hasOwner(directory);
+  if (isRunning) await stopUp(directory);
+  tell(isRunning ? 'the servers have stopped' : `no servers run for ${dirname(directory)}`);
+  if (volumes && isThere(directory)) deleteData(directory);
+}
+
+/** @throws {Error} When another process uses it, or it is in a directory that the user has chosen. */
+function deleteData(directory: string): void {
+  const data = resolve(directory, lastUp(directory)?.data ?? '');
+  if (data !== directory && isThere(data))
+    throw new Error(
+      `nothing was deleted, because the data is in ${data}, which --dir has chosen and may have other files. Delete it yourself`,
+    );
+  const lock = takeLock(directory, OWNER_LOCK);
+  try {
+    const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
+    const isOwn = (name: string): boolean => name !== OWNER_LOCK && lockedName(name) === OWNER_LOCK;
+    const isHeld = ({ name, parentPath }: (typeof entries)[0]): boolean =>
+      !isOwn(name) && lockedName(name) !== name && isLocked(parentPath, lockedName(name));
+    if (lock === null || entries.some(isHeld))
+      throw new Error(`nothing was deleted, because another process uses ${directory}`);
+    // If this is interrupted, the records still say whose the remaining data is.
+    const names = readdirSync(directory).filter((name) => !isOwn(name));
+    for (const name of names.sort(
+      (a, b) => Number(a.endsWith('.json')) - Number(b.endsWith('.json')),
+    ))
+      rmSync(join(directory, name), { recursive: true, force: true });
+  } finally {
+    lock?.release();
+  }
+  // It may be a link or a mount.
+  orElse(undefined, () => rmdirSync(directory));
+  tell(`deleted the data in ${directory}`);
+}
+
+export function status(given: readonly string[]): void {
+  new Command('valkey-ts status')
+    .description(
+      "Prints where the project's development servers are. Exits with 1 unless they run. See docs/up.md.",
+    )
+    .parse(given, { from: 'user' });
+  const directory = developmentDirectory(process.cwd());
+  const [running, last] = [runningUp(directory), lastUp(directory)];
+  const state = hasOwner(directory)
+    ? 'the servers are starting or stopping'
+    : `no servers run for ${dirname(directory)}`;
+  const lines = running
+    ? [
+        `the servers run in process ${running.pid}`,
+        ...linesOf(directory, running),
+        ...(running.log ? [] : ["the log is that process's standard error"]),
+      ]
+    : [state, ...(last ? linesOf(directory, { ...last, lines: [] }) : [])];
+  process.stdout.write(`${lines.join('\n')}\n`);
+  process.exitCode = running ? 0 : 1;
+}

@@ -1,0 +1,226 @@
+/** Gives each server of a run its directory within `--dir` or `.valkey`, and records there whose each directory is. */
+import { hash } from 'node:crypto';
+import { join, relative } from 'node:path';
+import { planIn } from '../../in-process/plan-settings.js';
+import { replaceFile } from '../../persistence/replace-file.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
+import { takeLock } from '../../persistence/system-lock.js';
+import { readTextFile } from '../../persistence/text-file.js';
+import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
+import { addressKey } from '../../redirect/address.js';
+import { isUsualVariable } from '../../redirect/variables.js';
+import { isThere, orElse } from '../../runtime/probes.js';
+import { DATA_NAMES } from '../../server/config/file-path.js';
+import { hasData } from '../../testkit/project/data-directory.js';
+import { isOfUp } from '../../testkit/project/development.js';
+import type { ExecArguments } from './arguments.js';
+import { shellQuoted } from './node-wrapper.js';
+import { assign, asUnused, type Holding, type Identity, labelAmong, labelOf } from './owners.js';
+import type { PlannedServer, RunPlan } from './run-plan.js';
+
+const SERVERS_RECORD = 'valkey-ts-servers.json';
+const ROOT = '.';
+const DIRECTORY = /^(\.|server-[\w.-]+)$/;
+/** The mark of a server whose addresses the project file does not list. */
+const USUAL = 'the usual addresses';
+
+export interface DataPlaces {
+  /** Those of the plan, each with its own `dir`. */
+  readonly servers: readonly PlannedServer[];
+  /** A line for each directory whose server is gone. */
+  readonly notes: readonly string[];
+  /** Call it before the servers start, and again when they have stopped. @param isEmpty - For each, whether it has no keys. */
+  record(isEmpty?: readonly boolean[]): void;
+}
+
+/** The directory that several servers may share; undefined if none keeps data, or each has its own `dir`. */
+function rootOf({ servers }: RunPlan, { hasDir }: ExecArguments): string | undefined {
+  const { keepsData, plan } = (servers[0] as PlannedServer).setup;
+  const isShared = servers.some(({ id, setup }) => typeof id === 'string' && setup.keepsData);
+  const dir = plan.config.path('dir');
+  return hasDir || (keepsData && (isShared || isThere(join(dir, SERVERS_RECORD))))
+    ? dir
+    : undefined;
+}
+
+/** With `--save ''`, a directory is only read. */
+const writes = ({ servers }: RunPlan): boolean =>
+  servers.some(
+    ({ setup: { plan } }) => plan.config.values.appendonly || plan.config.values.save.length > 0,
+  );
+
+/** Keeps other runs away from the record until this process exits. @throws {Error} When another one has it. */
+export function lockPlaces(plan: RunPlan, args: ExecArguments): void {
+  const root = rootOf(plan, args);
+  const lock = root === undefined || !writes(plan) ? undefined : takeLock(root, SERVERS_RECORD);
+  if (lock === null)
+    throw new Error(
+      `Can't use ${root}: another run uses it. Wait for its end, or choose another --dir`,
+    );
+  if (lock) process.once('exit', lock.release);
+}
+
+/** Changes no file. @throws {Error} When the record cannot tell whose some data is. */
+export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
+  const root = rootOf(plan, args);
+  if (root === undefined) {
+    if (args.declared.moved.length + args.declared.removed.length > 0)
+      throw new Error('--moved and --removed need --dir');
+    return { servers: plan.servers, notes: [], record() {} };
+  }
+  const sharing = plan.servers.filter(
+    ({ id, setup }) => args.hasDir || id === 0 || (typeof id === 'string' && setup.keepsData),
+  );
+  const identities = sharing.map((one) => identityOf(one, plan));
+  const names = sharing.flatMap(({ setup }) =>
+    DATA_NAMES.map((name) => setup.plan.config.path(name)),
+  );
+  const stored = readRecord(root) ?? byPosition(root, sharing, identities);
+  const all = stored.filter(({ directory }) => hasData(join(root, directory), names));
+  const { candidates, doubtful, holdings } = assign(identities, all, args.declared);
+  const pathOf = ({ directory }: Holding): string => relative('.', join(root, directory)) || ROOT;
+  if (doubtful.length > 0) {
+    const choices = doubtful.flatMap((one) => {
+      const label = labelAmong(one, all);
+      const to = candidates.map((server) => `    --moved ${quoted(`${label}=${labelOf(server)}`)}`);
+      return [
+        `  For the data of ${label} in ${pathOf(one)}:`,
+        ...to,
+        `    --removed ${quoted(label)}`,
+      ];
+    });
+    throw new Error(
+      [
+        'cannot tell whose data is whose, because the servers have changed. Undo the edit, or add one choice for each to the next run. No choice deletes data.',
+        ...choices,
+        '  A server with a "name" in valkey-ts.config.json keeps its data through other edits.',
+      ].join('\n'),
+    );
+  }
+  const unused = all.filter((one) => ![...holdings.values()].includes(one));
+  const taken = all.map(({ directory }) => directory.toLowerCase());
+  const directories = identities.map(
+    (one) => holdings.get(one)?.directory ?? newDirectory(root, one, taken, names),
+  );
+  const servers = plan.servers.map((one) => {
+    const directory = directories[sharing.indexOf(one)] ?? ROOT;
+    return directory === ROOT
+      ? one
+      : { ...one, setup: { ...one.setup, plan: planIn(one.setup.plan, directory) } };
+  });
+  const kept = unused.map((one) => asUnused(one, identities));
+  const record = (isEmpty: readonly boolean[] = []): void => {
+    if (!writes(plan)) return;
+    const inUse = identities.map((one, i) => ({
+      ...one,
+      directory: directories[i],
+      isInUse: true,
+      isEmpty: isEmpty[plan.servers.indexOf(sharing[i] as PlannedServer)] || undefined,
+    }));
+    const text = `${JSON.stringify({ servers: [...inUse, ...kept] }, null, 2)}\n`;
+    replaceFile(new SystemDisk(), join(root, SERVERS_RECORD), byteString(text));
+  };
+  const noteOf = (one: Holding): string =>
+    `no server has the data in ${pathOf(one)}. To use it, restore its entry, or pass --moved ${quoted(`${labelAmong(one, kept)}=SERVER`)}`;
+  return { servers, notes: kept.filter(({ isEmpty }) => !isEmpty).map(noteOf), record };
+}
+
+const quoted = (text: string): string => (/^[\w=:./-]+$/.test(text) ? text : shellQuoted(text));
+
+function identityOf(
+  { id, setup: { described } }: PlannedServer,
+  { table, variables }: RunPlan,
+): Identity {
+  const { hasUsualAddresses, name, options, sentinel, templates = [] } = described;
+  const rows = table.filter(({ server }) => server === id).map(addressKey);
+  const own = variables.named.agreed.filter(
+    (one) =>
+      hasUsualAddresses &&
+      one.address &&
+      rows.includes(addressKey(one.address)) &&
+      (id !== 0 || !isUsualVariable(one.name)),
+  );
+  // The addresses in one variable are different servers.
+  const marks = own.map(
+    (one) =>
+      `$${one.name}${one.at ? `@${variables.named.agreed.filter((other) => other.name === one.name).indexOf(one)}` : ''}`,
+  );
+  return {
+    name,
+    marks: [...(id === 0 && hasUsualAddresses ? [USUAL] : []), ...templates, ...marks],
+    addresses: hasUsualAddresses ? rows : described.addresses.map(addressKey),
+    settings: hash('sha256', JSON.stringify([options, sentinel?.name])).slice(0, 16),
+  };
+}
+
+/** @throws {Error} When it is damaged. */
+function readRecord(root: string): Holding[] | undefined {
+  const path = join(root, SERVERS_RECORD);
+  if (new SystemDisk().stat(path) === null) return undefined;
+  const text = fromByteString(readTextFile(path));
+  const servers: unknown = orElse(undefined, () => JSON.parse(text).servers);
+  const isValid = (one: Holding | null): boolean =>
+    DIRECTORY.test(one?.directory ?? '') &&
+    Array.isArray(one?.marks) &&
+    Array.isArray(one.addresses);
+  if (Array.isArray(servers) && servers.every(isValid)) return servers;
+  throw new Error(
+    `${path} is damaged. Restore it. Or delete it, and say with --moved whose each directory is`,
+  );
+}
+
+/**
+ * Without a record, as after version 2.0.0, the first server has `root`, and the others have `server-1` and so on. The first one also
+ * stood for the addresses in all variables.
+ */
+function byPosition(
+  root: string,
+  servers: readonly PlannedServer[],
+  identities: readonly Identity[],
+): Holding[] {
+  const found = new SystemDisk()
+    .list(root)
+    .filter(
+      (name) =>
+        /^server-\d+$/.test(name) || (DIRECTORY.test(name) && hasData(join(root, name), [])),
+    );
+  const listed = identities.filter((_, i) => typeof servers[i]?.id === 'number');
+  const expected = listed.map((_, i) => (i === 0 ? ROOT : `server-${i}`));
+  // `up` has created a directory for each server, so another number of them shows an edit.
+  const isEdited =
+    found.some((one) => !expected.includes(one)) ||
+    (isOfUp(root) && found.length + 1 !== listed.length);
+  return [ROOT, ...found].map((directory): Holding => {
+    const own = isEdited
+      ? []
+      : directory === ROOT
+        ? identities.filter((one, i) => i === 0 || !listed.includes(one))
+        : [listed[expected.indexOf(directory)] as Identity];
+    return {
+      directory,
+      marks: own.flatMap(({ marks }) => marks),
+      addresses: own[0]?.addresses ?? [],
+      isInUse: true,
+    };
+  });
+}
+
+/** @param taken - In lower case, as some file systems compare names. The result is added. */
+function newDirectory(
+  root: string,
+  { name }: Identity,
+  taken: string[],
+  dataNames: readonly string[],
+): string {
+  for (let i = 0; ; i++) {
+    const own =
+      name === undefined
+        ? `server-${i}`
+        : `server-${name.replace(/\.$/, '._')}${i > 1 ? `-${i}` : ''}`;
+    const directory = i === 0 ? ROOT : own;
+    if (taken.includes(directory.toLowerCase()) || hasData(join(root, directory), dataNames))
+      continue;
+    taken.push(directory.toLowerCase());
+    return directory;
+  }
+}

@@ -1,0 +1,144 @@
+/** Decides which stored data belongs to which server, after the project may have been edited. These functions change nothing. */
+
+/** What tells one server from the others. */
+export interface Identity {
+  readonly name?: string | undefined;
+  /** What stays when its port changes: its variables, the addresses that name one, or that it has the usual addresses. */
+  readonly marks: readonly string[];
+  readonly addresses: readonly string[];
+  /** A hash of its options. */
+  readonly settings?: string | undefined;
+}
+
+/** A directory, and the server that has last used it. */
+export interface Holding extends Identity {
+  readonly directory: string;
+  /** Whether that server was part of the last run. */
+  readonly isInUse: boolean;
+  /** Whether it had no keys when it stopped. Nothing can be lost then, so it causes no doubt. */
+  readonly isEmpty?: boolean | undefined;
+}
+
+/** What the user has said about an edit. */
+export interface Declarations {
+  readonly moved: readonly (readonly [from: string, to: string])[];
+  readonly removed: readonly string[];
+}
+
+const overlap = (one: readonly string[], other: readonly string[]): boolean =>
+  one.some((text) => other.includes(text));
+
+export const labelOf = ({ addresses, name }: Identity): string | undefined => name ?? addresses[0];
+
+function holdingCalled(label: string, all: readonly Holding[]): Holding | undefined {
+  const isIt = ({ addresses, directory, name }: Holding): boolean =>
+    [name, directory, ...addresses].includes(label);
+  return all.find((one) => one.isInUse && isIt(one)) ?? all.find(isIt);
+}
+
+/** A label that `--moved` and `--removed` take for this holding. */
+export function labelAmong(holding: Holding, all: readonly Holding[]): string {
+  const label = labelOf(holding);
+  return label !== undefined && holdingCalled(label, all) === holding ? label : holding.directory;
+}
+
+export interface Assignment {
+  /** A server that is missing here starts empty. */
+  readonly holdings: ReadonlyMap<Identity, Holding>;
+  /** The data of the last run that may belong to one of `candidates`. Unless it is empty, no server may start. */
+  readonly doubtful: readonly Holding[];
+  readonly candidates: readonly Identity[];
+}
+
+/** @throws {Error} When a declaration names no data, or no server. */
+export function assign(
+  servers: readonly Identity[],
+  all: readonly Holding[],
+  declared: Declarations,
+): Assignment {
+  const { holdings, removed } = asDeclared(servers, all, declared);
+  const free = (): Holding[] =>
+    all.filter((one) => !removed.includes(one) && ![...holdings.values()].includes(one));
+  const open = (): Identity[] => servers.filter((one) => !holdings.has(one));
+  /** Those that fit several others. No weaker evidence may pair them. */
+  const rivals = new Set<Identity>();
+  const pair = (fits: (server: Identity, holding: Holding) => boolean): void => {
+    const pairs = open()
+      .flatMap((server) => free().map((one) => [server, one] as const))
+      .filter(([server, one]) => !rivals.has(server) && !rivals.has(one) && fits(server, one));
+    for (const [server, holding] of pairs) {
+      if (pairs.filter(([one, other]) => one === server || other === holding).length === 1)
+        holdings.set(server, holding);
+      else if (!holding.isEmpty) rivals.add(server).add(holding);
+    }
+  };
+  pair((server, { name }) => name !== undefined && name === server.name);
+  pair((server, one) => mayBe(server, one) && overlap(server.marks, one.marks) && !one.isEmpty);
+  pair((server, one) => mayBe(server, one) && overlap(server.marks, one.marks));
+  const certain = new Set(holdings.keys());
+  const isUnchanged = (server: Identity, one: Holding): boolean =>
+    server.settings === one.settings && overlap(server.addresses, one.addresses);
+  // Its options have gone to another address, so its server may have too.
+  const hasMoved = (holding: Holding): boolean =>
+    open().some(
+      (server) =>
+        server.settings === holding.settings && !all.some((one) => isUnchanged(server, one)),
+    );
+  pair(
+    (server, one) =>
+      mayBe(server, one) &&
+      overlap(server.addresses, one.addresses) &&
+      (isUnchanged(server, one) || !hasMoved(one)),
+  );
+
+  // A server that only its address identifies may be another one that has taken that address.
+  const isCandidate = (server: Identity, { name }: Holding): boolean =>
+    !certain.has(server) && (name === undefined || !holdings.get(server)?.isInUse);
+  const left = free().filter(({ isEmpty, isInUse }) => isInUse && !isEmpty);
+  const doubtful = left.filter((one) => servers.some((server) => isCandidate(server, one)));
+  return {
+    holdings,
+    doubtful,
+    candidates: servers.filter((server) => doubtful.some((one) => isCandidate(server, one))),
+  };
+}
+
+/** A server may gain a name, or lose that of the last run. Two names are two servers. */
+function mayBe(server: Identity, { isInUse, name }: Holding): boolean {
+  return name === undefined || (isInUse && server.name === undefined);
+}
+
+function asDeclared(servers: readonly Identity[], all: readonly Holding[], declared: Declarations) {
+  const holdings = new Map<Identity, Holding>();
+  const called = (label: string): Holding => {
+    const holding = holdingCalled(label, all);
+    if (holding !== undefined && ![...holdings.values()].includes(holding)) return holding;
+    throw new Error(
+      `no stored data is left for ${label}. There is: ${all.map((one) => labelAmong(one, all)).join(', ') || 'none'}`,
+    );
+  };
+  for (const [from, to] of declared.moved) {
+    const server = servers.find(
+      (one) => !holdings.has(one) && [one.name, ...one.addresses].includes(to),
+    );
+    if (server === undefined)
+      throw new Error(
+        `--moved names ${to}, but the servers are: ${servers.map(labelOf).join(', ')}`,
+      );
+    holdings.set(server, called(from));
+  }
+  return { holdings, removed: declared.removed.map(called) };
+}
+
+/** What is recorded for data without a server. It must not be taken for that of a server which has its name or address now. */
+export function asUnused(holding: Holding, servers: readonly Identity[]): Holding {
+  const isFree = (text: string): boolean =>
+    !servers.some(({ addresses, marks }) => addresses.includes(text) || marks.includes(text));
+  return {
+    ...holding,
+    name: servers.some(({ name }) => name === holding.name) ? undefined : holding.name,
+    marks: holding.marks.filter(isFree),
+    addresses: holding.addresses.filter(isFree),
+    isInUse: false,
+  };
+}
