@@ -7,6 +7,7 @@ import {
   readEnvFile,
 } from '../../persistence/project/env-syntax.js';
 import { isFile, readSmallFile, resetTextCount } from '../../persistence/project/small-files.js';
+import { EnvFiles } from '../../testkit/project/env-files.js';
 import { type ComposeScope, ComposeService, type Scoped } from './service.js';
 import { workflowServices } from './workflow.js';
 import { asList, asMap, REPLACES, readYamlDocuments, type YamlMap } from './yaml-file.js';
@@ -41,6 +42,8 @@ export class ComposeProject {
   readonly env: NodeJS.ProcessEnv;
   /** Whether a file came from standard input, where it may have the values of its variables. */
   readonly hasInput: boolean;
+  /** The variables that `up` and `exec` have in this checkout. */
+  readonly runs: readonly NodeJS.ProcessEnv[];
   private readonly definitions = new Map<string, Scoped[]>();
   private readonly documents: Scoped[] = [];
   private readonly included = new Set<string>();
@@ -52,6 +55,10 @@ export class ComposeProject {
     env: NodeJS.ProcessEnv,
     { envFiles = env.COMPOSE_ENV_FILES?.split(',').filter(Boolean), input }: ComposeOptions = {},
   ) {
+    this.runs = (['development', 'test'] as const).map((mode) => ({
+      ...new EnvFiles(cwd, mode, env).preferred,
+      ...env,
+    }));
     resetTextCount();
     this.cwd = cwd;
     this.env = env;

@@ -44,7 +44,7 @@ export class SecretSources {
   /** The variables that had to be made up, and what each stands for. */
   readonly invented = new Map<string, string>();
   private readonly cwd: string;
-  private readonly reader: SourceReader;
+  private readonly readers: readonly SourceReader[];
   private readonly name: string;
   private readonly ownText: string;
   /** What the containers are known to read, and what they merely have. */
@@ -54,7 +54,7 @@ export class SecretSources {
   private readonly assignments: TextSelector[];
 
   /** @param containers - Those that make up one server. The first gives its name. */
-  constructor({ cwd, env }: ComposeProject, containers: readonly ServiceContainer[]) {
+  constructor({ cwd, runs }: ComposeProject, containers: readonly ServiceContainer[]) {
     const services = containers.map(({ service }) => service);
     const own = services.flatMap(({ ownTexts }) => [...ownTexts]).join('\0');
     const read = services.flatMap(({ outsideValues }) => [...outsideValues]);
@@ -63,7 +63,7 @@ export class SecretSources {
     const mentioned = new Set(scripts.match(/(?<=\$\{?)\w+/g));
     const isUsed = ({ env = '' }: OutsideValue) => READ_BY_IMAGE.test(env) || mentioned.has(env);
     this.cwd = cwd;
-    this.reader = new SourceReader(cwd, env);
+    this.readers = runs.map((env) => new SourceReader(cwd, env));
     this.name = services[0]?.name ?? '';
     this.ownText = bare(own);
     this.used = [...read, ...others.filter(isUsed)];
@@ -189,7 +189,7 @@ export class SecretSources {
   }
 
   private gives(source: ValueSource, value: string): boolean {
-    return orElse(false, () => this.reader.read(source) === value);
+    return orElse(false, () => this.readers.every((one) => one.read(source) === value));
   }
 
   private invent(subject: string): ValueSource {
