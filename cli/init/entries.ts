@@ -32,6 +32,7 @@ type Owners = Map<string, ComposeNode>;
 /** The Sentinel options that are translated, or that `exec` derives from the primary. */
 const SENTINEL_OPTIONS = /^(monitor|down-after-milliseconds|failover-timeout|auth-(pass|user))$/i;
 const MAX_REPLICAS = 100;
+const MAX_NAME = 64;
 
 /** @param published - The addresses on the host that any service has. */
 export async function entriesOf(
@@ -82,7 +83,7 @@ export async function entriesOf(
       group.primary &&
       [...group.primary.nodes, ...group.primary.sentinels].some(({ local }) => local.length > 0);
     const target = isPublished ? primary?.addresses.find(isLocal) : undefined;
-    if (target) entry.config.replicaof = target.replace('localhost', '127.0.0.1').replace(':', ' ');
+    if (target) entry.config.replicaof = replicaTarget(target);
     if (primary && !target) {
       service.notes.add('its primary publishes no port, so its addresses lead to the primary');
       primary.addresses.push(...addresses);
@@ -90,6 +91,31 @@ export async function entriesOf(
     else entries.set(group, entry);
   }
   return entries;
+}
+
+export function replicaTarget(address: string): string {
+  return address.replace('localhost', '127.0.0.1').replace(':', ' ');
+}
+
+/** Each server has the name of its primary's service, or of the first one of a cluster in alphabetical order. */
+export function serverNames(groups: readonly NodeGroup[]): Map<NodeGroup, string> {
+  const keyOf = ({ port, service }: ComposeNode): string => `${service.name} ${port}`;
+  const firstKey = ({ cluster, nodes }: NodeGroup): string =>
+    cluster ? (nodes.map(keyOf).sort()[0] as string) : keyOf(nodes[0]);
+  const names = new Map<NodeGroup, string>();
+  const taken = new Set<string>();
+  for (const group of groups.toSorted((a, b) => (firstKey(a) < firstKey(b) ? -1 : 1))) {
+    const base = firstKey(group)
+      .replace(/ \d+$/, '')
+      .replace(/^\.|^$|[^\w.-]/g, '_');
+    let name = base.slice(0, MAX_NAME);
+    // Some file systems ignore the case of a directory's name.
+    for (let i = 2; taken.has(name.toLowerCase()); i++)
+      name = `${base.slice(0, MAX_NAME - `-${i}`.length)}-${i}`;
+    taken.add(name.toLowerCase());
+    names.set(group, name);
+  }
+  return names;
 }
 
 function isLocal(address: string): boolean {

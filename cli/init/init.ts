@@ -82,7 +82,7 @@ async function writeProjectFile(
     'Some secrets cannot be read where the container gets them. Set these in .env or in the environment:',
     [...invented].map(([name, meaning]) => `${name}: ${meaning}`),
   );
-  printSection('Stop those containers. For development, run:', [`${program} up`]);
+  printSection('Stop those containers. For development, run:', [`${program} up -d`]);
   printSection('For the tests, run:', [test, ABOUT_COMMAND]);
   return 0;
 }

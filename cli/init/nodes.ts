@@ -11,7 +11,7 @@ import {
 import { type ServiceContainer, WRAPPER } from './container.js';
 import { linesOf, valuesOf } from './directives.js';
 import type { ConfigLine } from './image-settings.js';
-import { isPort, localAddresses, mappingsOf, range } from './ports.js';
+import { fixedPort, isPort, localAddresses, mappingsOf, range } from './ports.js';
 import type { ComposeService } from './service.js';
 import { CHECK_SETTINGS } from './shell.js';
 
@@ -56,6 +56,8 @@ export function nodesOf(container: ServiceContainer, network: ComposeService): C
     const whole = mode === 'cluster' ? wholeCluster(container, lines) : undefined;
     for (const own of whole ?? [{ port: portOf(service, mode, lines) }]) {
       const local = localAddresses(network, own.port);
+      if (network.text('network_mode') === 'host' && isFromVariable(service, own.port))
+        service.notes.add(fixedPort(`${own.port}`, 'its variable is not in "ports"'));
       if (nodes.has(own.port))
         service.notes.add(
           `its script has several commands for one server and the first is used, ${CHECK_SETTINGS}`,
@@ -71,6 +73,12 @@ export function nodesOf(container: ServiceContainer, network: ComposeService): C
     service.notes.add(`nothing is served for its port ${unserved[0]}${more}`);
   }
   return [...nodes.values()];
+}
+
+/** Whether a variable that the service reads has the port as its value or default. */
+function isFromVariable({ outsideValues, ownTexts }: ComposeService, port: number): boolean {
+  const isValue = outsideValues.values().some(({ value }) => value === `${port}`);
+  return isValue || ownTexts.values().some((text) => text.includes(`-${port}}`));
 }
 
 /** The program and arguments of each server. A program other than the server's own is the image's script. */

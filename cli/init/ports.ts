@@ -2,18 +2,21 @@
 import { isIPv4 } from 'node:net';
 import { countText } from '../../persistence/project/small-files.js';
 import { hostKey } from '../../redirect/address.js';
-import type { ComposeService } from './service.js';
+import type { ComposeService, PortText } from './service.js';
 
 /** A range of container ports. */
-interface PortMapping {
+export interface PortMapping {
   readonly first: number;
   readonly last: number;
   readonly ip: string;
   /** The host port of `first`; 0 if Docker chooses one. */
   readonly published: number;
+  readonly source: PortText;
+  /** Where its text has the ports of the host and of the container. */
+  readonly spans: Readonly<Record<'published' | 'target', readonly [number, number]>>;
 }
 
-const MAPPING = /^(?:(?:(.*):)?(\d*)(?:-\d+)?:)?(\d+)(?:-(\d+))?(?:\/tcp)?$/i;
+const MAPPING = /^(?:(?:(.*):)?(\d*)(?:-\d+)?:)?(\d+)(?:-(\d+))?(?:\/tcp)?$/di;
 const MAX_PORT = 65_535;
 /** Also the most nodes that one container has. */
 const MAX_RANGE = 100;
@@ -23,12 +26,16 @@ export function isPort(port: number): boolean {
 }
 
 export function mappingsOf(service: ComposeService): PortMapping[] {
-  return service.ports().flatMap((text) => {
-    const [, ip = '', published = 0, first, last = first] = MAPPING.exec(text) ?? [];
+  return service.ports().flatMap((source) => {
+    const { text } = source;
+    const match = MAPPING.exec(text);
+    const [, ip = '', published = 0, first, last = first] = match ?? [];
+    const span = (group: number) => match?.indices?.[group] ?? ([-1, -1] as const);
     const mapping = { ip, published: Number(published), first: Number(first), last: Number(last) };
     if (first === last && /\d-\d/.test(text))
       service.notes.add(`only the first port of ${text} is served`);
-    if (isPort(mapping.first) && isPort(mapping.last)) return mapping;
+    if (isPort(mapping.first) && isPort(mapping.last))
+      return { ...mapping, source, spans: { published: span(2), target: span(3) } };
     service.notes.add(`the port ${text} is not a TCP port`);
     return [];
   });
@@ -53,6 +60,11 @@ export function publishedBy(service: ComposeService): string[] {
   return mappingsOf(service).flatMap(({ first, last, published }) =>
     range(published, published && last - first + 1).map((port) => `localhost:${port}`),
   );
+}
+
+/** The note for a port whose variable the project file cannot name. */
+export function fixedPort(port: string, reason: string): string {
+  return `port ${port} is the same in each checkout, because ${reason}`;
 }
 
 export function range(first: number, length: number): number[] {

@@ -5,7 +5,7 @@ import { DEFAULT_PORT, hostKey } from '../../redirect/address.js';
 import { REST_WORD } from '../../server/config/parameters/composite.js';
 import type { ServiceContainer } from './container.js';
 import type { ServerEntry } from './entries.js';
-import { localAddresses } from './ports.js';
+import { fixedPort, localAddresses } from './ports.js';
 import type { ComposeService } from './service.js';
 import type { NodeGroup } from './topology.js';
 import { asMap } from './yaml-file.js';
@@ -61,6 +61,11 @@ export function addRestProxies(
       const reason = own ? 'each server has one REST port' : 'its port is not published';
       if (!own || wanted.some((one) => one !== served))
         notes.add(`use http://${served} for ${name}, as ${reason}`);
+      if (
+        own &&
+        network.ports().some(({ text, written }) => text.includes(`${own}:`) && /\$/.test(written))
+      )
+        notes.add(fixedPort(entry.config['http-port'], '"http-port" takes no reference'));
       if (entry.shards || entry.replicas)
         notes.add(`the other nodes of ${name} take the ports after ${entry.config['http-port']}`);
       addToken(entry, token, decodeUrl(user) || 'default', notes);

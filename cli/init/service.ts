@@ -39,6 +39,13 @@ export interface Mount {
   readonly isCopy?: boolean;
 }
 
+export interface PortText {
+  readonly text: string;
+  /** With its references. */
+  readonly written: string;
+  readonly lookUp: (name: string) => string | undefined;
+}
+
 /** Values are interpolated when they are read, so variables that do not concern the server need not be set. */
 export class ComposeService {
   readonly name: string;
@@ -114,13 +121,16 @@ export class ComposeService {
   }
 
   /** In the short syntax. */
-  ports(): string[] {
-    return this.items('ports').map((item) => {
-      const part = (key: string) => this.textOf(item, key);
-      return (
-        this.textOf(item) ||
-        `${part('host_ip')}:${part('published')}:${part('target')}/${part('protocol') || 'tcp'}`
-      );
+  ports(): PortText[] {
+    return this.items('ports').map(({ value, scope }) => {
+      const part = (key: string) => asMap(value)[key] ?? '';
+      const written =
+        typeof value === 'string'
+          ? value
+          : `${part('host_ip')}:${part('published')}:${part('target')}/${part('protocol')}`;
+      const lookUp = (name: string) => scope.variables.get(name)?.value;
+      const text = this.textOf({ value: written, scope }).replace(/\/$/, '/tcp');
+      return { text, written, lookUp };
     });
   }
 

@@ -5,8 +5,9 @@ import { orElse } from '../../runtime/probes.js';
 import { ComposeProject } from './compose-project.js';
 import { ServiceContainer } from './container.js';
 import { noteDataFiles } from './data-files.js';
-import { entriesOf, type ServerEntry } from './entries.js';
-import { nodesOf } from './nodes.js';
+import { entriesOf, type ServerEntry, serverNames } from './entries.js';
+import { type ComposeNode, nodesOf } from './nodes.js';
+import { PortReferences } from './port-references.js';
 import { publishedBy } from './ports.js';
 import { addRestProxies, isRestProxy } from './rest-proxy.js';
 import { SecretSources } from './secrets.js';
@@ -48,20 +49,18 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     ...services.flatMap(publishedBy),
     ...nodes.flatMap(({ local }) => local),
   ]);
-  const entries = await entriesOf(groupsOf(nodes, containers), published);
+  const groups = groupsOf(nodes, containers);
+  const entries = await entriesOf(groups, published);
   addRestProxies(proxies, networkOf, entries, published);
-  for (const service of servers) {
-    const { missing, name, notes, rejection } = service;
-    if (rejection) throw rejection;
-    if (missing.size > 0 && nodes.some((node) => node.service === service))
-      throw new Error(
-        `The service ${name} requires ${[...missing].join(', ')}. Set it in .env or in the environment`,
-      );
-    if (rank(service) > 0)
-      notes.add(`its profiles (${service.texts('profiles').join(', ')}), so it always runs`);
-  }
+  for (const service of servers) checkService(service, nodes);
   for (const node of nodes) noteDataFiles(node, project.cwd);
   const originals = project.hasInput ? orElse([], () => containersOnDisk(project)) : [];
+  const references = new PortReferences(
+    project,
+    originals.map(({ service }) => service),
+    entries,
+  );
+  const ownNames = serverNames([...entries.keys()]);
   const secrets: SecretSources[] = [];
   const described = [...entries].map(([group, entry]) => {
     const own = [...group.nodes, ...group.sentinels].map(({ container }) => container);
@@ -69,7 +68,13 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     const onDisk = originals.filter(({ service }) => names.has(service.name));
     const sources = new SecretSources(project, [...new Set([...own, ...proxies, ...onDisk])]);
     secrets.push(sources);
-    return sources.describe(entry);
+    // A replica without an entry has left its addresses to its primary.
+    const members = groups.filter((one) => one === group || one.primary === group);
+    const kept = references.keptIn(
+      entry,
+      members.flatMap((one) => [...one.nodes, ...one.sentinels]),
+    );
+    return { name: ownNames.get(group), ...sources.describe(kept) };
   });
   return {
     json: `${JSON.stringify({ listen: true, programs: true, defaults: true, servers: described }, withoutEmpty, 2)}\n`,
@@ -85,7 +90,18 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
   };
 }
 
-/** Standard input does not tell where a password came from, but the files that it was made from do. */
+function checkService(service: ComposeService, nodes: readonly ComposeNode[]): void {
+  const { missing, name, notes, rejection } = service;
+  if (rejection) throw rejection;
+  if (missing.size > 0 && nodes.some((node) => node.service === service))
+    throw new Error(
+      `The service ${name} requires ${[...missing].join(', ')}. Set it in .env or in the environment`,
+    );
+  if (service.texts('profiles').length > 0)
+    notes.add(`its profiles (${service.texts('profiles').join(', ')}), so it always runs`);
+}
+
+/** Standard input does not tell where a password or a port came from, but the files that it was made from do. */
 function containersOnDisk({ cwd, env }: ComposeProject): ServiceContainer[] {
   return new ComposeProject([], cwd, env).services.map((one) => new ServiceContainer(one));
 }

@@ -26,7 +26,7 @@ async function compareWithCompose(t, { cwd, env, options, project, servers }: Fi
   const { status, stderr, stdout } = spawnSync(
     'docker-compose',
     [...args, '--profile=*', 'config', '--format=json'],
-    { cwd, env: { HOME, PATH, ...env }, encoding: 'utf8' },
+    { cwd, env: { HOME, PATH, ...env }, encoding: 'utf8', input: options.input },
   );
   t.equal(status !== 0, isInvalid, `Compose accepts only valid fixtures: ${stderr}`);
   if (status !== 0) return;
@@ -74,5 +74,6 @@ else FIXTURE_CHECKS.push(reachAsWithoutFile);
 
 await import('./init-compose.test.js');
 await import('./init-images.test.js');
+await import('./init-ports.test.js');
 await import('./init-rest.test.js');
 await import('./init.test.js');

@@ -37,7 +37,7 @@ t.test('exec serves what init has written', async (t) => {
   t.equal(code, 0);
   t.matchStrict(
     stdout,
-    /locked: redis@7.4 at .*container: dir\n.*npx valkey-ts up\n.*\n {2}npx valkey-ts exec -- COMMAND\n.*must not start the containers.\n$/s,
+    /locked: redis@7.4 at .*container: dir\n.*npx valkey-ts up -d\n.*\n {2}npx valkey-ts exec -- COMMAND\n.*must not start the containers.\n$/s,
   );
   t.matchStrict(stdout, /reads its secrets from:\n {2}\$PW\n/);
   t.notOk((stdout + stderr + readFileSync(join(cwd, FILE))).includes('sesame'));

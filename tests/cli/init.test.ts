@@ -39,6 +39,8 @@ t.test('a password from .env is read exactly', async (t) => {
     t.strictSame(written[0].config, { requirepass: { env: 'PW' } });
     t.notOk(report.includes(requirepass));
   }
+  const overridden = await translated(t, services, { '.env': 'PW=a', '.env.development': 'PW=b' });
+  t.strictSame(overridden.written[0].config, { requirepass: { env: 'PW', file: '.env' } });
   const fromShell = await translated(t, services, { '.env': 'PW=file' }, { PW: 'shell' });
   t.equal(fromShell.server.config.requirepass, 'shell');
   t.strictSame((await translated(t, services)).written[0].config, { requirepass: 'usual' });
@@ -208,9 +210,14 @@ services:
   };
   const { servers } = await translated(t, compose, files);
   t.strictSame(servers, [
-    { addresses: ['localhost:6379', 'c:6379'], emulate: 'redis@7.0' },
-    { addresses: ['localhost:2', 'a:6379'], emulate: 'redis@6.2', config: { requirepass: '007' } },
-    { addresses: ['b:6379'], emulate: 'redis', config: { hz: '7' } },
+    { name: 'c', addresses: ['localhost:6379', 'c:6379'], emulate: 'redis@7.0' },
+    {
+      name: 'a',
+      addresses: ['localhost:2', 'a:6379'],
+      emulate: 'redis@6.2',
+      config: { requirepass: '007' },
+    },
+    { name: 'b', addresses: ['b:6379'], emulate: 'redis', config: { hz: '7' } },
   ]);
   const { notes } = await translated(t, 'include: [gone.yaml]', {}, {}, INVALID);
   t.equal(notes[0], 'gone.yaml: it is not a local file');
@@ -269,6 +276,7 @@ t.test('replicas and Sentinels join their primary', async (t) => {
     );
     t.strictSame(result.servers, [
       {
+        name: 'main',
         addresses: ['localhost:1', 'localhost:2', 'main:6379', 'copy:6379'],
         emulate: 'redis',
         replicas: 1,

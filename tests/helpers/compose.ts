@@ -7,7 +7,7 @@ import { translate } from '../../cli/init/translate.js';
 import { addressKey } from '../../redirect/address.js';
 import { planAddresses } from '../../testkit/project/address-plan.js';
 import { EnvFiles } from '../../testkit/project/env-files.js';
-import { findProjectFile } from '../../testkit/project/project-file.js';
+import { addressesOf, findProjectFile } from '../../testkit/project/project-file.js';
 import { temporaryFolder } from './program.js';
 
 export interface Fixture {
@@ -63,7 +63,19 @@ export async function translated(
     ...env,
     ...Object.fromEntries([...invented.keys()].map((one) => [one, one])),
   };
-  const file = findProjectFile(cwd, { ...new EnvFiles(cwd).preferred, ...variables });
+  const [file, ofUp] = (['test', 'development'] as const).map((mode) =>
+    findProjectFile(cwd, { ...new EnvFiles(cwd, mode, env).preferred, ...variables }),
+  );
+  const published = plain.map(({ addresses, sentinel }) => [
+    ...addresses,
+    ...(sentinel?.addresses ?? []),
+  ]);
+  for (const run of plain.length > 0 ? [file, ofUp] : [])
+    t.strictSame(
+      run.servers.map((one) => addressesOf(one).map(addressKey)),
+      published,
+      'a run has the ports of this checkout',
+    );
   const described = file.servers;
   const served = planAddresses(file, { agreed: [], real: [] });
   t.ok(defaults && served.map(addressKey).includes('localhost:6379'), 'the usual ways still work');
