@@ -7,7 +7,8 @@ import { resolve } from 'node:path';
 import util from 'node:util';
 import { orElse } from '../runtime/probes.js';
 import { quotedOption } from './node-options.js';
-import { addressesIn, type Env, namesOf } from './variables.js';
+import { type Routes, routedPort } from './routes.js';
+import { addressesIn, type Env, isUsualVariable, namesOf } from './variables.js';
 
 /** The part of `NODE_OPTIONS` that stands for a configuration file. The children of the process must not inherit it. */
 const CONFIG_OPTIONS = 'VALKEY_TS_CONFIG_OPTIONS';
@@ -23,19 +24,23 @@ export function additionsTo(given: Env, env: Env): Env {
 }
 
 /** Call it at the startup of a process. It may start the process again. @param flag - The option that loads the preload. */
-export function undoAdditions(added: Env, flag: string): void {
+export function undoAdditions(
+  { added = {}, ports = [], run }: Partial<Routes>,
+  flag: string,
+): void {
   const { env, execArgv, execPath } = process;
   const options = env.NODE_OPTIONS?.trim() === flag && optionsOfFiles(flag, execArgv, '');
-  // A parent with a channel has added the options itself, and the channel would not survive.
-  if (options && !process.channel && !env.NODE_CHANNEL_FD) {
-    if (process.platform === 'win32' || process.execve === undefined) {
-      process.emitWarning(
-        `valkey-ts: NODE_OPTIONS hides the options in the files of ${execArgv.join(' ')}. Put them into that variable`,
-      );
-    } else {
-      const { header } = process.report.getReport() as { header: { commandLine: string[] } };
-      process.execve(execPath, header.commandLine, { ...env, ...options });
-    }
+  // The channel to a parent would not survive. Most such parents have added the options themselves.
+  if (
+    options &&
+    (process.platform === 'win32' || !process.execve || process.channel || env.NODE_CHANNEL_FD)
+  ) {
+    process.emitWarning(
+      `valkey-ts: NODE_OPTIONS hides the options in the files of ${execArgv.join(' ')}. Put them into that variable`,
+    );
+  } else if (options) {
+    const { header } = process.report.getReport() as { header: { commandLine: string[] } };
+    process.execve?.(execPath, header.commandLine, { ...env, ...options });
   }
   const ofConfig = env[CONFIG_OPTIONS];
   if (ofConfig) env.NODE_OPTIONS = env.NODE_OPTIONS?.replace(` ${ofConfig}`, '') ?? '';
@@ -43,8 +48,16 @@ export function undoAdditions(added: Env, flag: string): void {
   const names = Object.keys(added).filter((name) => env[name] === added[name]);
   const ofFiles = names.length > 0 ? variablesOfFiles(execArgv, '') : {};
   for (const name of names) {
-    if (ofFiles[name] === undefined) delete env[name];
-    else env[name] = ofFiles[name];
+    const value = ofFiles[name];
+    const [url] = addressesIn({ [name]: value });
+    // Under `exec`, a usual variable stays, unless an `--env-file` has its own URL of a test server.
+    const stays =
+      run !== undefined &&
+      isUsualVariable(name) &&
+      !(url?.url && url.address && routedPort(ports, url.address));
+    if (stays) continue;
+    if (value === undefined) delete env[name];
+    else env[name] = value;
   }
 }
 

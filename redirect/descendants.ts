@@ -15,6 +15,15 @@ import type { Env } from './variables.js';
 
 type Threads = typeof import('node:worker_threads');
 
+/** The environment of a new process. */
+type EnvFor = (
+  file: unknown,
+  given: Env,
+  isBlocking: boolean,
+  args?: readonly unknown[],
+  cwd?: unknown,
+) => Env;
+
 export interface Descendant {
   /** Its command line, or the file of the thread. */
   readonly entry: string;
@@ -32,13 +41,7 @@ export function passToDescendants(preload: string, routesFor: (child: Descendant
   // In a user's bundle, the path leads below the executable: see embedded-require.ts.
   const hasFile = !preload.startsWith(process.execPath + sep);
 
-  const envFor = (
-    file: unknown,
-    given: Env,
-    isBlocking: boolean,
-    args: readonly unknown[] = [],
-    directory: unknown = '',
-  ): Env => {
+  const envFor: EnvFor = (file, given, isBlocking, args = [], directory = '') => {
     // Another run is a nested `valkey-ts exec`. Other routes of the same run are stale: a test runner has copied them.
     if ((runIn(given) ?? ownRun) !== ownRun) return given;
     const cwd = pathOf(directory);
@@ -49,7 +52,7 @@ export function passToDescendants(preload: string, routesFor: (child: Descendant
     // Other programs have no preload, so only the variables can lead them to the server.
     const isNode = hasFile && (file === process.execPath || file === 'node');
     if (!isNode) checkCommand(args.join(' '), routes);
-    const added = isNode ? undefined : secureVariables(env, routes);
+    const added = { ...routes.added, ...(!isNode && secureVariables(env, routes)) };
     env[ROUTES_VARIABLE] = JSON.stringify({ ...routes, added });
     const flag = preloadFlag(preload, routes.run?.directory);
     if (hasFile) env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);
@@ -59,6 +62,12 @@ export function passToDescendants(preload: string, routesFor: (child: Descendant
     return env;
   };
 
+  passToProcesses(processes, envFor);
+  passToThreads(require('node:worker_threads'), hasFile ? preload : undefined, routesFor);
+  syncBuiltinESMExports();
+}
+
+function passToProcesses(processes: typeof import('node:child_process'), envFor: EnvFor): void {
   // `spawn`, `fork`, `exec` and `execFile` all call this method.
   new ReplacedMethod(processes.ChildProcess.prototype, 'spawn', (_, [given]) => {
     const options = given as
@@ -88,8 +97,11 @@ export function passToDescendants(preload: string, routesFor: (child: Descendant
     }).install();
   }
 
-  passToThreads(require('node:worker_threads'), hasFile ? preload : undefined, routesFor);
-  syncBuiltinESMExports();
+  if (process.execve !== undefined)
+    new ReplacedMethod(process, 'execve', (_, args) => {
+      const [file, words = [], env = process.env] = args as [unknown, unknown[]?, Env?];
+      args.splice(1, 2, words, envFor(file, env, true, words));
+    }).install();
 }
 
 function passToThreads(

@@ -29,7 +29,7 @@ export function inheritRoutes(preload: string): Routes | null {
   }
   const routes: Routes | null = JSON.parse(String(given()));
   const flag = preloadFlag(preload, routes?.run?.directory);
-  if (isMainThread) undoAdditions(routes?.added ?? {}, flag);
+  if (isMainThread) undoAdditions(routes ?? {}, flag);
   // A script may have put its own options first.
   if (isMainThread && env.NODE_OPTIONS?.includes(flag))
     env.NODE_OPTIONS = withPreload(env.NODE_OPTIONS, flag);

@@ -48,7 +48,7 @@ import {
   newStartedDirectory,
   startedAddresses,
 } from './started-servers.js';
-import { addressesIn, isRestHost, VARIABLE_NAME } from './variables.js';
+import { addressesIn, type Env, isRestHost, isUsualVariable, VARIABLE_NAME } from './variables.js';
 import { requestServers } from './worker-servers.js';
 
 /** Limits the memory for messages that are printed only once. */
@@ -347,7 +347,7 @@ export class Redirector implements Outside, NativeRouter {
       ports,
       rules: this.rules(),
       variables,
-      added: undefined,
+      added: routes?.run && only(routes.added, isUsualVariable),
       testWorker,
       report: routes?.report && { worker: this.tests?.worker },
       ips: replaced.length === 0 ? routes?.ips : undefined,
@@ -356,6 +356,9 @@ export class Redirector implements Outside, NativeRouter {
     };
   }
 }
+
+const only = (env: Env = {}, isWanted: (name: string) => boolean): Env =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
 
 /** The addresses in the variables whose URL matches, by `addressKey`. */
 function keysInVariables(urlPattern: RegExp): string[] {
@@ -375,7 +378,7 @@ function aliasesOf(socket: Socket | undefined, { host, port }: Address): string[
 
 function adviceFor(address: Address): string {
   const text = JSON.stringify(formatAddress(address));
-  const serve = `{"defaults": true, "servers": [{"addresses": [${text}]}]}`;
+  const serve = `{"servers": [{}, {"addresses": [${text}]}]}`;
   const hasServer = addressGuard.preset !== null || addressGuard.outside?.routes?.ports.length;
   const remedy = isRestHost(address.host)
     ? `Put its URL into UPSTASH_REDIS_REST_URL${hasServer ? '' : ' and load valkey-ts/register'}`

@@ -25,17 +25,17 @@ export interface Targets {
   /** See `addressesIn`. */
   isServer?(address: Address): boolean;
   /** For the usual variables, if their URL has no login. */
-  readonly password?: string;
+  readonly password?: (to: Address) => string;
 }
 
 /** Each variable keeps its form, login and database, but not TLS. */
-export function repoint(env: Env, { isServer, password: given = '', targetOf }: Targets): void {
+export function repoint(env: Env, { isServer, password: passwordAt, targetOf }: Targets): void {
   // A change would move the later URLs of the same variable.
   for (const named of addressesIn(env, isServer).reverse()) {
     const { address, at = 0, name, portName, url = '' } = named;
     const to = targetOf(named);
     if (to === undefined) continue;
-    const password = isUsualVariable(name) ? given : '';
+    const password = (isUsualVariable(name) && passwordAt?.(to)) || '';
     if (portName !== undefined) {
       repointPair(env, named, portName, to, password);
       continue;
@@ -68,7 +68,7 @@ interface UsualRules {
   isReal(named: NamedAddress): boolean;
   /** The names that are left to the program's own loader. */
   readonly unset: readonly string[];
-  readonly password?: string;
+  readonly password?: (to: Address) => string;
 }
 
 /** Adds the usual variables that are missing. They lead where the others do, or else to `first`. */
@@ -89,7 +89,7 @@ export function addUsualVariables(
     const pair = usual.find(({ name }) => name === `${prefix}_HOST`);
     const isPairReal = pair !== undefined && isReal(pair);
     const to = (url ?? (isPairReal ? undefined : pair))?.address ?? first;
-    add(`${prefix}_URL`, urlAt(to, url?.url ?? '', password));
+    add(`${prefix}_URL`, urlAt(to, url?.url ?? '', password?.(to)));
     if (isPairReal) continue;
     add(`${prefix}_HOST`, (pair?.address ?? to).host);
     add(`${prefix}_PORT`, String((pair?.address ?? to).port));

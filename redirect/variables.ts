@@ -23,6 +23,7 @@ export const DEFAULT_ADDRESS: Address = { host: 'localhost', port: DEFAULT_PORT 
 export const VARIABLE_NAME = /^[A-Z][A-Z\d]*_[A-Z\d_]*$/;
 
 const NAMES_REDIS = /(^|[^a-z])(redis|valkey)(cloud|togo|host|port|url|[^a-z]|$)/i;
+const WEB_PORT = /^(80|443|3000|55\d\d|[89]\d{3})$/;
 const HOST_NAME = /^(|.*(?:_|redis|valkey))(host|hostname|addr|address|endpoint|ip|server)$/i;
 const PORT_NAME = /^(.*(?:_|redis|valkey))port$/i;
 const ADDRESS_NAME =
@@ -89,6 +90,12 @@ function textsOf(env: Env): Env {
   return Object.fromEntries(Object.entries(env).map(([name, value]) => [name, value?.toString()]));
 }
 
+/** In a name such as `REDIS_X_HOST`, X may be a purpose, or a program that works with Redis. Such a program has the port of a web service. */
+function namesRedisAt(name: string, address: Address | undefined): boolean {
+  const isOfOther = /(redis|valkey)_+[a-z\d]+_/i.test(name) && WEB_PORT.test(`${address?.port}`);
+  return NAMES_REDIS.test(name) && !isOfOther;
+}
+
 type IsRedis = (address?: Address) => boolean;
 
 function pairAt(env: Env, given: string, isRedis: IsRedis): NamedAddress | undefined {
@@ -111,7 +118,7 @@ function pairAt(env: Env, given: string, isRedis: IsRedis): NamedAddress | undef
   // `REDIS_SERVER` may be a program, and `REDIS_ADDR` a list.
   const isHost =
     /host(name)?$/i.test(name) || (/^[\w.-]+$/.test(host) && (port || host.includes('.')));
-  const isNamed = NAMES_REDIS.test(name) || (port && isRedis(address));
+  const isNamed = namesRedisAt(name, address) || (port && isRedis(address));
   return address && isHost && isNamed && !/,|:\/\//.test(host) ? pair : undefined;
 }
 
@@ -136,7 +143,9 @@ function urlsIn(env: Env, name: string, value: string, isRedis: IsRedis): NamedA
     return isNamed || (/:\d/.test(text) && isRedis(validAddress(text))) ? [whole()] : [];
   if (text.includes('://')) return all(INNER_URL);
   if (text.search(LISTED_ADDRESS) !== 0) return [];
-  return all(LISTED_ADDRESS).filter(({ address }) => isNamed || isRedis(address));
+  return all(LISTED_ADDRESS).filter(
+    ({ address }) => (isNamed && namesRedisAt(name, address)) || isRedis(address),
+  );
 }
 
 /** The variables that a client reads together with this one. */
@@ -192,6 +201,8 @@ export function invalidVariable({ name, portName }: NamedAddress): TypeError {
 }
 
 export function validAddress(text: string): Address | undefined {
+  // The parser would take the start of such a password for a port.
+  if (/^(?!http)[\w+-]+:\/\/[^/?@]+[#/][^?]*@/i.test(text)) return undefined;
   try {
     return readAddress(withOneHost(text).replace(/^\w+\+socket:/, 'unix:'));
   } catch {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { reportFolder } from '../../in-process/report/failures.js';
 import { additionsTo } from '../../redirect/additions.js';
 import { type Address, addressKey, distinct, loopbackAt } from '../../redirect/address.js';
+import { isLocal } from '../../redirect/local-servers.js';
 import { isInArchive, preloadFlag, withPreload } from '../../redirect/node-options.js';
 import {
   type PortRoute,
@@ -64,16 +65,26 @@ export function environmentFor(
     served,
     isOwn: (address) => routes.rules.own.includes(addressKey(address)),
     listens: routes.listening !== undefined,
-    password: servers[0]?.setup.plan.config.path('requirepass') ?? '',
+    password(place) {
+      const { server } = routes.ports.find((one) => addressKey(one) === addressKey(place)) ?? {};
+      return (
+        (servers.find(({ id }) => id === server) ?? servers[0])?.setup.plan.config.path(
+          'requirepass',
+        ) ?? ''
+      );
+    },
   });
   const only = (isWanted: (name: string) => boolean) =>
     Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
   const { disputed, values } = variables.ofFiles;
   const [additions, derived] = [additionsTo(process.env, env), derivedNames(variables.files, env)];
   const added = only(
-    (name) => name in additions && !isUsualVariable(name) && !derived.includes(name),
+    (name) => name in additions && (isUsualVariable(name) || !derived.includes(name)),
   );
-  const ofFiles = { values: only((name) => name in values || name in added), disputed };
+  const ofFiles = {
+    values: only((name) => name in values || (name in added && !isUsualVariable(name))),
+    disputed,
+  };
   env[ROUTES_VARIABLE] = JSON.stringify({ ...routes, variables: ofFiles, added });
   writeVariables(
     run,
@@ -128,8 +139,14 @@ export function routesOf(
       ];
     },
   );
+  // A program may combine the host of one variable with the port of a usual one.
+  const isOnlyPort = ({ host }: Address): boolean =>
+    table.filter((one) => one.host === host).length === 1;
+  const combined = ports
+    .filter((one) => !file.listen && one.source === 'variable' && !isLocal(one) && isOnlyPort(one))
+    .map((one) => ({ ...one, port: servers[0]?.port ?? one.port }));
   return {
-    ports: distinct(ports),
+    ports: distinct([...ports, ...combined]),
     listening: file.listen ? sockets.map(addressKey) : undefined,
     rules: { allow: file.allow, own: [...tls, ...http, ...paths], started: startedDirectory(run) },
     run: {

@@ -79,7 +79,7 @@ function variableLines(
     first,
     isOwn: () => false,
     listens: Boolean(file.listen),
-    password: '',
+    password: () => '',
     served,
   });
   const added = addressesIn(all).flatMap((named) => {

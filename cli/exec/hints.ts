@@ -19,7 +19,7 @@ const MAX_NAMED_ADDRESSES = 10;
 /** The exit code of a shell that cannot find a program. Higher ones stand for signals. */
 const NOT_FOUND = 127;
 const PASSWORD_HINT =
-  'a login was rejected. If it should work, pass --requirepass with that password, or set "config": {"requirepass": ...} or "users" in valkey-ts.config.json';
+  'a login was rejected. If it should work, give its server "config": {"requirepass": ...} or "users" in valkey-ts.config.json. --requirepass sets one password for all servers';
 const SHARED_HINT =
   'a process used the shared server while workers ran, so it did not see their data. If it is the application under test, start it from each test file instead of globalSetup, or remove --isolate';
 
@@ -110,7 +110,7 @@ export class Hints {
     if (fresh.length === 0) return;
     for (const address of fresh) this.toldAddresses.add(address);
     this.tell(
-      `a client kept failing to connect to ${listOf(fresh)}. If it expects Valkey or Redis, serve that in valkey-ts.config.json: {"servers": [{"addresses": [${JSON.stringify(fresh[0])}]}]}`,
+      `a client kept failing to connect to ${listOf(fresh)}. If it expects Valkey or Redis, serve that in valkey-ts.config.json: {"servers": [{}, {"addresses": [${JSON.stringify(fresh[0])}]}]}`,
     );
   }
 }

@@ -165,7 +165,12 @@ export class ComposeService {
       const path = resolve(item.scope.directory, file);
       const outer = (name: string) => this.lookUp(name, item.scope) ?? given.get(name);
       if (isFile(path)) {
-        const rejection = readEnvFile(path, inFiles, outer, this.textOf(item, 'format') === 'raw');
+        const rejection = readEnvFile(
+          path,
+          inFiles,
+          outer,
+          this.textOf(item, 'format') === 'raw' ? 'raw' : 'compose',
+        );
         this.rejection ??= rejection;
       } else this.notes.add(`the env_file ${file} is missing`);
     }

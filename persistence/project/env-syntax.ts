@@ -35,8 +35,9 @@ export function readEnvFile(
   path: string,
   variables: Map<string, OutsideValue>,
   outer: (name: string) => string | undefined,
-  isRaw = false,
+  syntax: 'compose' | 'raw' | 'dotenv' = 'compose',
 ): Error | undefined {
+  const isRaw = syntax === 'raw';
   const text = readSmallFile(path);
   const lookUp = (name: string) => outer(name) ?? variables.get(name)?.value;
   let rejection: Error | undefined;
@@ -68,13 +69,24 @@ export function readEnvFile(
     const value =
       template === undefined
         ? (given ?? outer(env))
-        : interpolate(template, lookUp, (_, isRequired) => {
-            if (isRequired) reject('it requires a variable that is not set');
-          });
+        : interpolate(
+            syntax === 'dotenv' ? withLiterals(template, lookUp) : template,
+            lookUp,
+            (_, isRequired) => {
+              if (isRequired) reject('it requires a variable that is not set');
+            },
+          );
     if (value?.includes(UNKNOWN)) reject('a reference to a variable is invalid');
     if (value !== undefined) variables.set(env, { value, env, path });
   }
   return rejection;
+}
+
+/** Most loaders expand no `$word`. So in a project that works, one that names no variable is a part of a password. */
+function withLiterals(text: string, lookUp: (name: string) => string | undefined): string {
+  return text.replace(/\$(?:\$|([a-z_]\w*))/gi, (all, name) =>
+    name && lookUp(name) === undefined ? `$${all}` : all,
+  );
 }
 
 function unescaped(text: string): string {

@@ -98,7 +98,11 @@ class EnvironmentPreset implements Preset {
       isOwn: (address) => outside.isOwn(address),
       isContainer: (address) => outside.isContainer(address),
       listens: Boolean(file.listen || outside.routes?.listening),
-      password: String(file.servers[0]?.options.config?.requirepass ?? ''),
+      password: (place) => {
+        const { server = 0 } = this.served.get(addressKey(place)) ?? {};
+        const described = typeof server === 'number' ? file.servers[server] : undefined;
+        return String(described?.options.config?.requirepass ?? '');
+      },
     });
     if (Object.keys(env).some((name) => env[name] !== before[name])) {
       const { values } = project.variablesAt(process.cwd());

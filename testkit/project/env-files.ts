@@ -1,6 +1,6 @@
 /** The `.env` files of a project that belong to the mode of a run. A program may load any of them. */
 import { accessSync, constants } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+import { basename, relative, sep } from 'node:path';
 import {
   directoriesOf,
   envFilesIn,
@@ -13,19 +13,23 @@ import { orElse } from '../../runtime/probes.js';
 
 export type RunMode = 'test' | 'development';
 
-/** The words for each mode, in names of files and directories. Of their files, later ones win. */
-const WORDS: Readonly<Record<RunMode, readonly string[]>> = {
-  test: ['e2e', 'integration', 'ci', 'tests', 'testing', 'test'],
-  development: ['dev', 'development'],
+/** Each mode's usual files, of which later ones win; and what names its other files and its directories. */
+const MODES: Readonly<
+  Record<RunMode, { readonly usual: readonly string[]; readonly word: RegExp }>
+> = {
+  test: {
+    usual: ['test.env', '.env.testing', '.env.test', '.env.test.local'],
+    word: /(^|[._-])((py|unit)?test(s|ing)?|e2e|integration|ci)($|[._-])/,
+  },
+  development: {
+    usual: ['.env.dev', '.env.development', '.env.development.local'],
+    word: /(^|[._-])dev(elopment)?($|[._-])/,
+  },
 };
+const OF_ALL_MODES = ['.flaskenv', '.env.defaults', 'app.env', 'local.env', '.env', '.env.local'];
+const DEPLOYED = /(^|[._-])(prod(uction)?|staging)($|[._-])/;
 /** Directories whose files are for neither mode. */
-const ELSEWHERE = ['deploy', 'docker', 'examples', 'fixtures', 'prod', 'production', 'staging'];
-
-/** Later ones win. */
-function namesFor(mode: RunMode): string[] {
-  const own = WORDS[mode].flatMap((word) => [`${word}.env`, `.env.${word}`, `.env.${word}.local`]);
-  return ['.flaskenv', '.env', '.env.local', ...own];
-}
+const ELSEWHERE = /^(deploy|docker|examples)$/;
 
 export class EnvFiles {
   /** The variables of the files from the root of the project down to the working directory. The nearest ones win. */
@@ -53,9 +57,11 @@ export class EnvFiles {
     return new Map([[this.cwd, this.preferred], ...below]);
   }
 
-  /** The variables of each file, by its path. Within a package, the file that wins comes first. */
-  files(): Map<string, Env> {
-    const paths = [this.paths, ...this.subdirectories.values()].flatMap((all) => all.toReversed());
+  /** The variables of each file, or of each of one package, by its path. Within a package, the file that wins comes first. */
+  files(directory?: string): Map<string, Env> {
+    const paths = [[this.cwd, this.paths] as const, ...this.subdirectories]
+      .filter(([one]) => one === (directory ?? one))
+      .flatMap(([, all]) => all.toReversed());
     return new Map(paths.map((path) => [path, this.read([path])]));
   }
 
@@ -66,11 +72,10 @@ export class EnvFiles {
 
   private get subdirectories(): ReadonlyMap<string, readonly string[]> {
     if (this.below !== undefined) return this.below;
-    const skipped = [...ELSEWHERE, ...WORDS[this.mode === 'test' ? 'development' : 'test']];
     const isOfMode = (path: string): boolean =>
       !relative(this.cwd, path)
         .split(sep)
-        .some((name) => skipped.includes(name));
+        .some((name) => ELSEWHERE.test(name) || this.isOfOtherMode(name));
     const all = subdirectoriesOf(this.cwd).filter(isOfMode).sort();
     const found = all.map((one) => [one, this.filesIn(one)] as const);
     this.below = new Map(found.filter(([, files]) => files.length > 0));
@@ -80,10 +85,20 @@ export class EnvFiles {
   private filesIn(directory: string): string[] {
     const isReadable = (path: string): boolean =>
       orElse(false, () => isFile(path) && accessSync(path, constants.R_OK) === undefined);
-    const present = envFilesIn(directory);
-    return namesFor(this.mode)
-      .map((name) => join(directory, name))
-      .filter((path) => present.includes(path) && isReadable(path));
+    const { usual, word } = MODES[this.mode];
+    const rank = (path: string): number => [...OF_ALL_MODES, ...usual].indexOf(basename(path));
+    return envFilesIn(directory)
+      .filter(
+        (path) => rank(path) >= 0 || (word.test(basename(path)) && !DEPLOYED.test(basename(path))),
+      )
+      .filter(isReadable)
+      .sort((a, b) => rank(a) - rank(b));
+  }
+
+  private isOfOtherMode(name: string): boolean {
+    const { word } = MODES[this.mode === 'test' ? 'development' : 'test'];
+    // A package may have such a word in its name.
+    return /^_*[^._-]+_*$/.test(name) && (DEPLOYED.test(name) || word.test(name));
   }
 
   /** @param outer - For references to variables that neither the environment nor these files have. */
@@ -93,7 +108,7 @@ export class EnvFiles {
       this.env[name] ?? (variables.has(name) ? undefined : outer[name]);
     for (const path of paths) {
       resetTextCount();
-      readEnvFile(path, variables, lookUp);
+      readEnvFile(path, variables, lookUp, 'dotenv');
     }
     // dotenv also takes backticks for quotes.
     return Object.fromEntries(

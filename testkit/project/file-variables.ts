@@ -4,7 +4,7 @@ import { isLocal, mayBeTaken } from '../../redirect/local-servers.js';
 import type { FileVariables } from '../../redirect/routes.js';
 import { addressesIn, type Env, type NamedAddress, namesOf } from '../../redirect/variables.js';
 import type { EnvFiles } from './env-files.js';
-import { isListedIn, namedIn } from './point-variables.js';
+import { isListedIn, namedIn, realNamesIn } from './point-variables.js';
 import type { ProjectFile } from './project-file.js';
 
 /** A variable that packages disagree on, with the value of one of them. */
@@ -28,25 +28,28 @@ const valuesOf = (named: NamedAddress, source: Env): Env =>
 /** @param env - Its variables beat those of all files. */
 export function projectVariables(files: EnvFiles, file: ProjectFile, env: Env): ProjectVariables {
   const packages = [...files.packages()];
-  const found = packages.flatMap(([directory, own]) =>
-    addressesIn(own, isListedIn(file)).map((named) => ({ directory, named, own })),
+  // A program may load a file without the one that overrides it.
+  const sources = packages.flatMap(([directory, own]) =>
+    [own, ...files.files(directory).values()].map((source) => ({ directory, own, source })),
   );
-  const isDisputed = ({ named }: Dispute): boolean => {
+  const isDisputed = (named: NamedAddress): boolean => {
     const texts = packages.map(([, own]) => JSON.stringify(valuesOf(named, own)));
     return !namesOf(named).some((name) => name in env) && new Set(['{}', ...texts]).size > 2;
   };
-  const disputed = [...new Set(found.filter(isDisputed).flatMap(({ named }) => namesOf(named)))];
-  const served = found.filter(({ named, own }) =>
-    namedIn([own], file).some(({ name }) => name === named.name),
+  const all = sources.flatMap(({ source }) => addressesIn(source, isListedIn(file)));
+  const disputed = [...new Set(all.filter(isDisputed).flatMap(namesOf))];
+  const served = sources.flatMap(({ directory, own, source }) =>
+    namedIn([source], file).map((named) => ({ directory, named, own })),
   );
   const disputes = served.filter(({ named }) => disputed.includes(named.name));
-  const agreed = served.filter((one) => !disputes.includes(one)).toReversed();
+  const real = realNamesIn(
+    packages.map(([, own]) => own),
+    file,
+  );
+  const agreed = served
+    .filter(({ named }) => ![...disputed, ...real].includes(named.name))
+    .toReversed();
   const values = Object.assign({}, ...agreed.map(({ named, own }) => valuesOf(named, own)));
-  // A value that is no address may hide one in another file.
-  for (const { name } of namedIn([...files.files().values()], file)) {
-    const own = new Set(packages.flatMap(([, one]) => one[name] ?? []));
-    if (own.size === 1 && !found.some(({ named }) => named.name === name)) [values[name]] = own;
-  }
   return { values, disputed, disputes };
 }
 

@@ -23,7 +23,8 @@ export interface Places {
   readonly isContainer?: (address: Address) => boolean;
   /** Whether the run has `--listen`. Variables then change only if they have to. */
   readonly listens: boolean;
-  readonly password: string;
+  /** That of the server at one of these places. */
+  password(place: Address): string;
 }
 
 /** Whether a server of the file lists an address. */
@@ -57,18 +58,25 @@ export function realIn(env: Env, file: ProjectFile): Address[] {
   return [...named.map(({ address }) => address), ...listed].filter((one) => one !== undefined);
 }
 
+/** The variables that are to stay real. */
+export function realNamesIn(sources: readonly Env[], file: ProjectFile): string[] {
+  return sources
+    .flatMap((source) => addressesIn(source))
+    .filter(isRealIn(file))
+    .flatMap(namesOf);
+}
+
 /** The usual variables that a run must not add, because packages disagree on them, or they are to stay real. */
 export function unsetIn(
   sources: readonly Env[],
   file: ProjectFile,
   disputed: readonly string[],
 ): string[] {
-  const real = sources.flatMap((source) => addressesIn(source)).filter(isRealIn(file));
   // A value of the first server would move the other one for a process that reads the file again.
   const ofOthers = file.servers
     .slice(1)
     .flatMap(({ templates = [] }) => templates.join().match(/\w+/g) ?? []);
-  return [...disputed, ...real.flatMap(namesOf), ...ofOthers];
+  return [...disputed, ...realNamesIn(sources, file), ...ofOthers];
 }
 
 /** @param unset - See `unsetIn`. */

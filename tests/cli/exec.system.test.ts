@@ -245,7 +245,7 @@ t.test('a request to any other address is refused before a byte is sent', async 
     say(await client.connect().catch((error) => error.message));
     const redis = new Redis('${address}', { retryStrategy: null }).on('error', () => {});
     say(await redis.flushall().catch(() => 'failed'));`);
-  const message = `refused a request to ${address}, which is not a test server. Serve it with {"defaults": true, "servers": [{"addresses": ["${address}"]}]} in valkey-ts.config.json. Or let tests change its data with {"allow": ["${address}"]} in valkey-ts.config.json`;
+  const message = `refused a request to ${address}, which is not a test server. Serve it with {"servers": [{}, {"addresses": ["${address}"]}]} in valkey-ts.config.json. Or let tests change its data with {"allow": ["${address}"]} in valkey-ts.config.json`;
   t.strictSame(await project(t).run(exec(...attempts)), {
     code: 0,
     stdout: `${'ECONNREFUSED ECONNREFUSED\n'.repeat(2)}connect ECONNREFUSED ${address}: valkey-ts ${message}\nfailed\n`,

@@ -10,7 +10,13 @@ const pointer =
   (env, first, served, password = '', given = {}, fromFiles = {}) => {
     const file = { servers: [], allow: [], ...given };
     const servedOrRest = (address) => (address.port === 443 ? REST : served(address));
-    const places = { first, isOwn: () => false, listens, password, served: servedOrRest };
+    const places = {
+      first,
+      isOwn: () => false,
+      listens,
+      password: () => password,
+      served: servedOrRest,
+    };
     pointVariables(env, file, unsetIn([fromFiles], file, []), places);
     return env;
   };
@@ -125,6 +131,9 @@ t.test('other variables stay as they are', async (t) => {
     REDIS_DOWNLOAD_URL: 'https://download.invalid/redis.tgz',
     REDIS_INSIGHT_PORT: '5540',
     REDIS_WEBUI_PORT: '8001',
+    REDIS_COMMANDER_HOST: 'localhost',
+    REDIS_COMMANDER_PORT: '8081',
+    REDIS_EXPORTER_ADDR: 'localhost:9121',
     REDISMS_PORT: '7000',
     QSTASH_URL: 'https://qstash.upstash.io',
     UPSTASH_VECTOR_REST_URL: 'https://calm-fox-1-eu1-vector.upstash.io',

@@ -158,11 +158,72 @@ t.test('packages that disagree keep their values outside Node too', async (t) =>
   });
 });
 
+t.test('a value that another overrides counts in a dispute', async (t) => {
+  const files = {
+    'a/.env': 'BROKER=redis://prod.invalid',
+    'a/.env.test': 'BROKER=memory://',
+    'b/.env': 'BROKER=amqp://x',
+  };
+  t.matchStrict(await project(t, files).run(exec('true')), {
+    code: 1,
+    stderr: /the real prod.invalid:6379/,
+  });
+});
+
+t.test('variables reach their servers in each form that a loader gives them', async (t) => {
+  const env = [
+    'REDIS_URL=redis://second.invalid/1',
+    'REDIS_PORT=6380',
+    'REDIS_JOBS_HOST=jobs.invalid',
+    'LIMITS=redis://:a$word@limits.invalid',
+  ];
+  const servers = [
+    { addresses: 'first.invalid' },
+    { addresses: 'second.invalid', config: { requirepass: 'pear' } },
+  ];
+  const { run } = project(t, {
+    '.env': env.join('\n'),
+    'e2e.env': 'REDIS_URL=redis://second.invalid/7',
+    [FILE]: { servers },
+  });
+  const print = async (code, ...flags) =>
+    (
+      await run(
+        exec(
+          'sh',
+          '-c',
+          'node "$@"',
+          'sh',
+          ...flags,
+          '-e',
+          `const { env } = process, { ask } = require('./ask.cjs'); ${code}`,
+        ),
+      )
+    ).stdout;
+  t.match(await print('console.log(env.REDIS_URL)'), /^redis:..default:pear@127.0.0.1:\d+\/1\n/);
+  t.equal(
+    await print('console.log(env.REDIS_URL)', '--env-file=e2e.env'),
+    'redis://second.invalid/7\n',
+  );
+  t.equal(
+    await print("ask({ host: 'limits.invalid', port: 6379 }, 'AUTH', 'a$word').then(console.log)"),
+    '+OK\n',
+  );
+  t.match(
+    await print("process.execve('/usr/bin/env', ['env', 'printenv', 'LIMITS'])"),
+    /^redis:..:a\$word@127.0.0.1:/,
+  );
+  const combined = project(t, { '.env': env.slice(1).join('\n') });
+  const ping =
+    "require('./ask.cjs').ask({ host: 'jobs.invalid', port: +process.env.REDIS_PORT }, 'PING').then(console.log)";
+  t.equal((await combined.run(exec(NODE, '-e', ping))).stdout, '+PONG\n');
+});
+
 t.test('--explain prints the table without passwords, and starts nothing', async (t) => {
   const { address, connections } = await startDecoy(t);
   const { cwd, run } = project(t, {
     '.env':
-      'REDIS_URL=redis://:hidden@cache.invalid\nJOBS_URL=redis://jobs.invalid?password=hidden',
+      'REDIS_URL=redis://:hidden@cache.invalid\nJOBS_URL=redis://jobs.invalid?password=hidden\nBAD=redis://hidden:123#x@bad',
     '.env.test': `JOBS_URL=redis://app:hidden@${address}/2`,
     '.env.production': 'LIMITS=redis://prod.invalid',
     [FILE]: { allow: ['STAGING_URL'] },
