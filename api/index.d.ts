@@ -129,10 +129,10 @@ export interface ServerOptions {
   readonly addresses?: string | readonly string[];
   /**
    * The source of time and timers. `manual`: time only advances with `server.clock.advance(ms)`. `timers`: the global
-   * `Date` and timers, which jest, vitest and `node:test` can fake. Default: `system`. A Clock object may be shared by
-   * several servers.
+   * `Date` and timers, which jest, vitest and `node:test` can fake. `skip`, for `useServer`: time jumps whenever the
+   * process only waits for timers. Default: `system`. A Clock object may be shared by several servers.
    */
-  readonly clock?: 'system' | 'manual' | 'timers' | Clock;
+  readonly clock?: 'system' | 'manual' | 'timers' | 'skip' | Clock;
   /**
    * The in-memory network to join, such as `other.network`, so that the server can reach other servers in this process.
    * Default: a new network.

@@ -14,7 +14,7 @@ import { EMULATE_VALUES } from '../server/config/parameters/emulate.js';
 export const DEFAULT_SHARDS = 3;
 const MAX_SHARDS = 1000;
 
-export const A_CLOCK_NAME = oneOf('system', 'manual', 'timers');
+export const A_CLOCK_NAME = oneOf('system', 'manual', 'timers', 'skip');
 
 export const DATA_OPTIONS = {
   seed: A_NUMBER,

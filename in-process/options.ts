@@ -24,7 +24,7 @@ export const SERVER_OPTIONS: Requirements<ServerOptions> = {
   tls: TRUE_OR_FALSE,
   addresses: eitherOf(A_STRING, AN_ARRAY),
   clock: {
-    what: 'system, manual, timers, or a Clock',
+    what: 'system, manual, timers, skip, or a Clock',
     fits: (value) => A_CLOCK_NAME.fits(value) || isClock(value),
     type: 'string',
   },

@@ -3,7 +3,7 @@
 import type * as Api from '../api/index.js';
 import type { ServerOptions } from '../api/index.js';
 import { type Clock, ManualClock, SystemClock } from '../runtime/clock.js';
-import { TimersClock } from '../runtime/timers-clock.js';
+import { type BaseClock, TimersClock } from '../runtime/timers-clock.js';
 import type { StartupPlan } from '../server/startup/plan.js';
 import { LocalNetwork } from './network/local-network.js';
 import { withRest } from './plan.js';
@@ -22,8 +22,20 @@ export function startPlanned(plan: StartupPlan, options: ServerOptions): Started
   return { server, ready: server.begin() };
 }
 
-export function clockOf(clock: ServerOptions['clock'] = 'system'): Clock {
+/** Set while the clock `skip` moves the time of this realm. A server that names no clock then follows it. */
+export const skipping: { newClock: (() => BaseClock) | null } = { newClock: null };
+
+/** @throws {Error} When it is `skip`, and no test has turned that on. */
+export function clockOf(given: ServerOptions['clock']): Clock {
+  const { newClock } = skipping;
+  const clock = given ?? (newClock ? 'skip' : 'system');
   if (clock === 'manual') return new ManualClock();
+  if (newClock && (clock === 'skip' || clock === 'timers'))
+    return new TimersClock(undefined, newClock());
+  if (clock === 'skip')
+    throw new Error(
+      "Cannot use the clock 'skip' here: pass it to useServer or useCluster, or set VALKEY_TS_CLOCK=skip and load valkey-ts/register",
+    );
   if (clock === 'timers') return new TimersClock();
   // Only the server's sockets should keep the process alive, not its timers.
   return clock === 'system' ? new SystemClock({ keepsAlive: false }) : clock;

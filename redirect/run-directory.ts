@@ -19,7 +19,7 @@ const REJECTION_BATCH = 1000;
 
 /** What a process of the command tells `exec`. An address is given by its `addressKey`. */
 export type RunEvent =
-  | { readonly kind: 'server-started' | 'test-failed' | 'vitest-listens' }
+  | { readonly kind: 'server-started' | 'skips' | 'test-failed' | 'vitest-listens' }
   | { readonly kind: 'vitest-connected'; readonly localPort: number | undefined }
   | { readonly kind: 'worker-connected'; readonly address: string; readonly worker: string }
   | { readonly kind: 'warning'; readonly text: string }

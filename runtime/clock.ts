@@ -43,9 +43,11 @@ export interface Clock extends Api.Clock {
   /** The same, including what CLOCK RESET has undone. */
   readonly everSkippedMs?: number;
   /** A manual clock stops at each of their dates. */
-  readonly deadlines?: Set<Deadlines>;
+  readonly deadlines?: Set<Deadlines> | undefined;
   /** A manual clock tells them by how many ms a test is about to move it. */
   readonly moveListeners?: Set<(ms: number) => void>;
+  /** The clock `skip` stands still while a server works. From now on, this piece of work takes its time. */
+  countWork?(): void;
   /** Runs `task` just before a test advances the time. Clocks that follow real time never run it. */
   beforeMove?(task: () => void): Timer;
 }

@@ -14,7 +14,7 @@
 import { runInThisContext } from 'node:vm';
 import type { TimerGlobals } from '../api/index.js';
 import { BUN_FAKES } from './bun-fakes.js';
-import { type Clock, isNativeDateNow, SystemClock, type Timer } from './clock.js';
+import { type Clock, type Deadlines, isNativeDateNow, SystemClock, type Timer } from './clock.js';
 
 /** How often lost and overdue timeouts are looked for, in real time. */
 const CHECK_PERIOD_MS = 10;
@@ -34,11 +34,18 @@ interface Timeout {
   clear: () => void;
 }
 
+/** The time that applies without fakes. The clock `skip` has its own. */
+export interface BaseClock extends Clock {
+  /** Whether this `Date.now` shows that time. */
+  isOwnDate?(now: unknown): boolean;
+}
+
 export class TimersClock implements Clock {
   readonly expiresOnTime = true;
   steadyMs = 0;
   private globals: TimerGlobals;
-  private readonly system = new SystemClock({ keepsAlive: false });
+  private readonly real = new SystemClock({ keepsAlive: false });
+  private readonly system: BaseClock;
   /** Each with a real timer that keeps the process alive. */
   private readonly timeouts = new Map<Timeout, Timer>();
   private checks: Timer | null = null;
@@ -54,7 +61,8 @@ export class TimersClock implements Clock {
   /** Difference between `passedMs` and the fake date, or the `elapsedMs` of the system. */
   private offsetMs = 0;
 
-  constructor(globals: TimerGlobals = globalThis as unknown as TimerGlobals) {
+  constructor(globals: TimerGlobals = globalThis as unknown as TimerGlobals, base?: BaseClock) {
+    this.system = base ?? this.real;
     this.globals = globals;
     this.nowMs = this.readFakeDate() ?? this.system.now();
     this.offsetMs = -this.system.elapsedMs();
@@ -63,6 +71,23 @@ export class TimersClock implements Clock {
 
   get isMovedByHand(): boolean {
     return this.fakeDateMs !== null;
+  }
+
+  /** Fake timers jump without a stop at each. */
+  get deadlines(): Set<Deadlines> | undefined {
+    return this.isMovedByHand ? undefined : this.system.deadlines;
+  }
+
+  get isShared(): boolean {
+    return this.system.isShared ?? false;
+  }
+
+  set isShared(isShared: boolean) {
+    this.system.isShared = isShared;
+  }
+
+  countWork(): void {
+    this.system.countWork?.();
   }
 
   now(): number {
@@ -95,7 +120,7 @@ export class TimersClock implements Clock {
     // A fake timer does not keep the process alive, so a real one does, for as long as the timeout would last.
     const keepAlive = this.system.after(Math.max(MIN_KEEP_ALIVE_MS, delayMs), () => {});
     this.timeouts.set(timeout, keepAlive);
-    this.checks ??= this.every(
+    this.checks ??= this.real.every(
       () => CHECK_PERIOD_MS,
       () => this.checkTimeouts(),
     );
@@ -158,7 +183,9 @@ export class TimersClock implements Clock {
     const now: unknown = this.globals.Date?.now;
     if (now !== this.dateNow) {
       this.dateNow = now;
-      this.isNativeNow = typeof now === 'function' && isNativeDateNow(now as () => number);
+      this.isNativeNow =
+        typeof now === 'function' &&
+        (this.system.isOwnDate?.(now) || isNativeDateNow(now as () => number));
     }
     if (this.isNativeNow && !BUN_FAKES?.hasDate) return null;
     const dateMs = unlessBroken(() => Math.floor(Number(this.globals.Date.now() ?? Number.NaN)));

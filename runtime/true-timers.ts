@@ -32,6 +32,10 @@ export function machineOffsetMs(): number {
   return Math.max(read(), read(), read(), read());
 }
 
+/** By these arguments the clock `skip` recognizes our timers. It skips those that keep the process alive. */
+export const AWAITED_TIMER = 'valkey-ts: awaited';
+export const BACKGROUND_TIMER = 'valkey-ts: background';
+
 /** A timer that is later than this was held up by work on this thread. */
 const LATE_MS = 5;
 
@@ -72,10 +76,14 @@ export function startTimer(
   };
 }
 
-function startNodeTimer(task: () => void, delayMs: number, keepsAlive: boolean): () => void {
+function startNodeTimer(
+  task: (mark?: string) => void,
+  delayMs: number,
+  keepsAlive: boolean,
+): () => void {
   if (BUN_FAKES?.hasTimers) return BUN_FAKES.startTimer(task, delayMs);
   if (!IS_REAL) return startSocketTimer(task, delayMs, keepsAlive);
-  const timer = setTimeout(task, delayMs);
+  const timer = setTimeout(task, delayMs, keepsAlive ? AWAITED_TIMER : BACKGROUND_TIMER);
   if (!keepsAlive) timer.unref();
   return () => clearTimeout(timer);
 }

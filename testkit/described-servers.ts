@@ -22,6 +22,7 @@ import { optionsOfOther } from './project/address-plan.js';
 import { Deployment } from './project/deployment.js';
 import { type DescribedServer, invalidServer, type ProjectFile } from './project/project-file.js';
 import { resolveOptions, restrictionsOf } from './project/resolve-options.js';
+import { prepareClock } from './skipping.js';
 
 /** A single server, or a `Deployment`. */
 export type Started = Pick<Deployment, 'nodes' | 'ready' | 'reported' | 'serverAt' | 'servers'>;
@@ -79,7 +80,9 @@ function planFor<T extends ServerOptions | ClusterOptions>(
   const ofProject = resolveOptions(ofFile, {
     config: addressGuard.outside?.routes?.run?.restrictions ?? {},
   });
-  const options = resolveOptions(ofProject, given);
+  const resolved = resolveOptions(ofProject, given);
+  const clock = prepareClock(resolved.clock);
+  const options = { ...resolved, ...(clock && { clock }) };
   const plan = planOf(options);
   if (plan.isTemporary || dirIn(given.config).length > 0) return [plan, options];
   return [{ ...plan, isTemporary: true, sourceDir: plan.config.path('dir') }, options];

@@ -29,6 +29,8 @@ export function presetServer(): ValkeyServer {
   return server;
 }
 
+export { prepareClock } from './skipping.js';
+
 export function releaseProcess(): void {
   serversInUse.releaseProcess();
 }

@@ -22,6 +22,7 @@ import { check, type Requirement } from '../runtime/checks.js';
 import { loopIterations } from '../runtime/event-loop.js';
 import { linger } from './linger.js';
 import { type Stage, type SuiteInUse, serversInUse } from './server-in-use.js';
+import { prepareClock, suiteClock } from './skipping.js';
 
 /** The server or cluster of a suite. */
 export interface Subject {
@@ -55,10 +56,18 @@ const A_RESET: Requirement = {
   type: 'string',
 };
 
+suiteClock.skips = () => {
+  const running = (serversInUse.suites as Suite[]).filter(({ stage }) => stage === 'running');
+  const wishes = running.flatMap(({ skips }) => skips ?? []);
+  return wishes.length === 0 ? undefined : !wishes.includes(false);
+};
+
 export class Suite implements SuiteSteps, SuiteInUse {
   stage: Stage = 'declared';
   isDeclaredEarly = false;
   sharedTopLevel: string | undefined;
+  /** Whether time may jump while it runs; undefined if its clock follows any. */
+  skips: boolean | undefined;
   private readonly subject: Subject;
   private mode: NonNullable<ResetOption['reset']> = true;
   private hasFixedPorts = false;
@@ -93,6 +102,10 @@ export class Suite implements SuiteSteps, SuiteInUse {
     const { reset = this.mode, ...options } = given;
     check('use a server', 'reset', A_RESET, reset);
     this.mode = reset;
+    const { clock } = given as { clock?: unknown };
+    this.skips = clock === undefined || clock === 'timers' ? undefined : clock === 'skip';
+    // The timers that the file sets from now on must follow too.
+    prepareClock(clock);
     this.hasFixedPorts = Boolean(given.port);
     this.checkpoints = null;
     this.lastTest = null;

@@ -157,7 +157,7 @@ async function serve(
   cleanup.stopCommand = command.stop;
   if (home) obeyDown(home, command);
   const servers = first ?? (await startEngines());
-  servers.serve(routes);
+  servers.serve(routes, command);
   early.admit();
   // The servers have saved. Without this note, the next run only asks more after an edit.
   const recordEmpty = (isEmpty: readonly boolean[]): void =>

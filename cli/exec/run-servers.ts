@@ -5,13 +5,14 @@ import { reportFolder, tell } from '../../in-process/report/failures.js';
 import { TestConsole } from '../../in-process/test-console.js';
 import type { Routes } from '../../redirect/routes.js';
 import { readEvents } from '../../redirect/run-directory.js';
+import { SystemClock } from '../../runtime/clock.js';
 import { loopIterations } from '../../runtime/event-loop.js';
 import { bufferStandardStreams } from '../../server/log/standard-output.js';
 import type { StartupPlan } from '../../server/startup/plan.js';
 import type { ProjectFile } from '../../testkit/project/project-file.js';
 import type { ExecArguments } from './arguments.js';
 import { withClusterNames } from './cluster-names.js';
-import type { CommandResult } from './command.js';
+import type { CommandResult, RunningCommand } from './command.js';
 import type { EarlySockets } from './early-sockets.js';
 import type { ServedPorts } from './environment.js';
 import { Hints } from './hints.js';
@@ -31,8 +32,12 @@ import {
 import { RejectionSummary } from './summary.js';
 import { warmUpSoon } from './warm-up.js';
 
+const SKIP_CHECK_MS = 50;
 const NO_WORKERS =
   '--isolate had no effect: the command started no worker of jest, vitest, mocha --parallel or node --test';
+
+const NO_PRESET =
+  "the clock 'skip' needs the server in the process of the tests, which exec alone cannot give. Load the preset, valkey-ts/register (see docs/testing.md), or remove that clock";
 
 export class RunServers {
   readonly running: readonly RunningServer[];
@@ -106,9 +111,28 @@ export class RunServers {
     return withClusterNames(routes, this.running, this.run);
   }
 
+  private get wantsSkipping(): boolean {
+    const clocks = this.running.map(({ setup }) => setup.described.options.clock);
+    return (
+      !this.args.isUp &&
+      (clocks.includes('skip') || (clocks[0] ?? process.env.VALKEY_TS_CLOCK) === 'skip')
+    );
+  }
+
   /** Call it when the command has been started. */
-  serve(routes: Routes): void {
+  serve(routes: Routes, command: RunningCommand): void {
     const { args, report, run, running } = this;
+    if (this.wantsSkipping) {
+      // A client of these servers would sit through each wait.
+      const watch = new SystemClock({ keepsAlive: false }).every(
+        () => SKIP_CHECK_MS,
+        () => {
+          if (!this.hints.hasClients) return;
+          watch.cancel();
+          if (!readEvents(run).some(({ kind }) => kind === 'skips')) void command.stop();
+        },
+      );
+    }
     if (args.isolates)
       this.workerCount = serveWorkers(running, routes, run, this.watch, tell, report);
     this.stopBuffering = bufferStandardStreams();
@@ -147,6 +171,9 @@ export class RunServers {
     if (summary !== '') tell(summary);
     if (!isSaved) tell('the data could not be saved');
     if (isRejected && code === 0) tell('the run fails because of --strict');
-    return code || Number(isRejected || !isSaved);
+    const isUnskipped =
+      command !== null && this.wantsSkipping && !events.some(({ kind }) => kind === 'skips');
+    if (isUnskipped) tell(NO_PRESET);
+    return code || Number(isRejected || !isSaved || isUnskipped);
   }
 }

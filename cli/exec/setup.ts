@@ -73,7 +73,9 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
         ...(clusterEnabled && options.replicas === undefined && { shards: 1 }),
         ...options,
         // This process has no fake timers, and nothing advances the clock of `up`.
-        ...((options.clock === 'timers' || args.isUp) && { clock: 'system' }),
+        ...((options.clock === 'timers' || options.clock === 'skip' || args.isUp) && {
+          clock: 'system',
+        }),
         ...(parameters.includes('port') && port > 0 && { port }),
       },
       keepsData,

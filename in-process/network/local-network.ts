@@ -94,7 +94,7 @@ export class LocalNetwork implements Api.LocalNetwork {
   join(): NetworkMember {
     const member = new NetworkMember(this.members.length);
     this.members.push(member);
-    if (this.members.length > 1 && this.clock.isMovedByHand) this.clock.isShared = true;
+    if (this.members.length > 1 && 'isShared' in this.clock) this.clock.isShared = true;
     return member;
   }
 

@@ -73,6 +73,11 @@ class EnvironmentPreset implements Preset {
     this.serveNamed({ ...project.preferred, ...process.env });
     if (this.isDormant) return;
     this.update();
+    const clocks = [
+      process.env.VALKEY_TS_CLOCK,
+      ...(file?.servers ?? []).map(({ options }) => options.clock),
+    ];
+    if (clocks.includes('skip')) loaded().prepareClock(undefined);
     if (process.versions.bun && file?.listen !== false && !outside.routes)
       this.rejectOtherServers();
     if (file === null) return;

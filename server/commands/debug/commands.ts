@@ -297,6 +297,7 @@ function replyBuffer(call: ServerCall): void {
 /** Blocks the whole process. */
 function sleep(call: ServerCall): void {
   const seconds = parseDouble(call.buffer, call.start(2), call.end(2));
+  call.clock.countWork?.();
   if (seconds > 0) blockThread(seconds * 1000);
   call.reply.ok();
 }

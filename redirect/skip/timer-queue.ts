@@ -1,0 +1,63 @@
+/** The pending timers of the clock `skip`, as a binary heap. Those of one time keep the order in which they were set. */
+
+export interface Pending {
+  readonly atMs: number;
+  readonly order: number;
+  /** Null once it has been set anew. */
+  timer: (NodeJS.Timeout & { readonly _destroyed: boolean }) | null;
+  run(): void;
+}
+
+const isLive = ({ timer }: Pending): boolean => timer?._destroyed === false;
+const compare = (a: Pending, b: Pending): number => a.atMs - b.atMs || a.order - b.order;
+
+export class TimerQueue {
+  private heap: Pending[] = [];
+  private count = 0;
+  /** Nothing tells of a cleared timer, so those are removed when the heap has this size. */
+  private maxSize = 0;
+
+  /** Infinity without a timer. */
+  get firstMs(): number {
+    while (this.heap[0] !== undefined && !isLive(this.heap[0])) this.take();
+    return this.heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  add(atMs: number, timer: Pending['timer'], run: () => void): Pending {
+    if (this.heap.length >= this.maxSize) {
+      this.heap = this.heap.filter(isLive).sort(compare);
+      this.maxSize = 2 * this.heap.length + 100;
+    }
+    const { heap } = this;
+    const pending = { atMs, order: this.count++, timer, run };
+    let at = heap.length;
+    for (; at > 0 && compare(pending, heap[(at - 1) >> 1] as Pending) < 0; at = (at - 1) >> 1)
+      heap[at] = heap[(at - 1) >> 1] as Pending;
+    heap[at] = pending;
+    return pending;
+  }
+
+  /** Removes those that are due at this time, and returns them in order. */
+  takeUntil(atMs: number): Pending[] {
+    const due: Pending[] = [];
+    while (this.firstMs <= atMs && this.heap.length > 0) due.push(this.take());
+    return due;
+  }
+
+  private take(): Pending {
+    const { heap } = this;
+    const [first, last] = [heap[0], heap.pop()] as [Pending, Pending];
+    let at = 0;
+    for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
+      if (
+        child + 1 < heap.length &&
+        compare(heap[child + 1] as Pending, heap[child] as Pending) < 0
+      )
+        child++;
+      if (compare(last, heap[child] as Pending) < 0) break;
+      heap[at] = heap[child] as Pending;
+    }
+    if (heap.length > 0) heap[at] = last;
+    return first;
+  }
+}

@@ -1,0 +1,56 @@
+/** Turns on the clock `skip` for this test file. Its code is loaded only then. */
+import { testFile } from '../in-process/connection/test-file.js';
+import { tell } from '../in-process/report/failures.js';
+import { skipping } from '../in-process/start.js';
+import { addressGuard } from '../redirect/address-guard.js';
+import { currentRun } from '../redirect/inheritance.js';
+import { appendEvent } from '../redirect/run-directory.js';
+import { startSkipping } from '../redirect/skip/skipping-time.js';
+import type { ProjectFile } from './project/project-file.js';
+
+/** What the running suite says of jumps; undefined if none runs, or it names no clock. */
+export const suiteClock = { skips: (): boolean | undefined => undefined };
+
+/** Whether the environment or the project file asks for it, for all tests. */
+export function skipsEverywhere(): boolean {
+  const { servers = [] } = (addressGuard.outside?.project?.file ?? {}) as Partial<ProjectFile>;
+  return (
+    (servers[0]?.options.clock ?? process.env.VALKEY_TS_CLOCK) === 'skip' ||
+    servers.some(({ options }) => options.clock === 'skip')
+  );
+}
+
+/** Whether this process only starts the tests. Its servers, as for a global setup, run in real time. */
+function isLauncher(): boolean {
+  const { argv, env, execArgv } = process;
+  if (env.VITEST) return !('__vitest_worker__' in globalThis);
+  if (execArgv.includes('--test'))
+    return !execArgv.some((flag) => /(^|isolation=)none$/.test(flag));
+  return /[\\/](jest|vitest|ava|tap)(\.[cm]?js)?$/.test(argv[1] ?? '') && !env.JEST_WORKER_ID;
+}
+
+/**
+ * Call it before a test server starts.
+ *
+ * @returns The clock to start it with.
+ * @throws {Error} When this runtime cannot skip.
+ */
+export function prepareClock<T>(clock: T): T | 'timers' {
+  const isEverywhere = skipsEverywhere();
+  if (skipping.newClock !== null || (clock !== 'skip' && !isEverywhere)) return clock;
+  if (process.versions.bun || process.versions.deno)
+    throw new Error(
+      "Cannot use the clock 'skip': it needs Node. Run the tests there, or use the clock 'manual'",
+    );
+  appendEvent(currentRun(), { kind: 'skips' });
+  if (isLauncher()) return clock === 'skip' ? 'timers' : clock;
+  const mayJump = (): boolean => suiteClock.skips() ?? isEverywhere;
+  const { close, newClock } = startSkipping(globalThis, {
+    mayJump,
+    open: addressGuard.openClients(),
+    tell,
+  });
+  skipping.newClock = newClock;
+  testFile.atEnd(close);
+  return clock;
+}
