@@ -44,7 +44,7 @@ export function hasStoredData({ aof, context, rdbSave }: Server): boolean {
   }
 }
 
-function holdsNothing(server: Server): boolean {
+export function holdsNothing(server: Server): boolean {
   const { databases, formats } = needsOf(server);
   return databases + formats.length + server.scripts.functions.sources.length === 0;
 }

@@ -14,9 +14,7 @@ import { planAddresses } from '../../testkit/project/address-plan.js';
 import {
   developmentDirectory,
   lastUp,
-  projectChain,
   runningUp,
-  UP_DIRECTORY,
   upAt,
 } from '../../testkit/project/development.js';
 import { EnvFiles } from '../../testkit/project/env-files.js';
@@ -27,8 +25,6 @@ import {
   NO_FILE,
   type ProjectFile,
 } from '../../testkit/project/project-file.js';
-
-const MARKERS = ['.git', 'package.json', PROJECT_FILE, UP_DIRECTORY];
 
 type Flags = CliOptions['flags'];
 
@@ -42,10 +38,12 @@ export function withProjectServer(options: CliOptions): CliOptions {
   const mode = isInRun && !inheritedRoutes().run?.isUp ? 'test' : 'development';
   const hasFile = parentsOf(cwd).some((one) => isThere(join(one, PROJECT_FILE)));
   const env = hasFile ? { ...new EnvFiles(cwd, mode).preferred, ...process.env } : {};
-  const file = (hasFile && findProjectFile(cwd, env)) || NO_FILE;
-  const first = file.servers[0] as DescribedServer;
   // A test must not find `up`.
   const up = isInRun ? undefined : runningUp(developmentDirectory(cwd));
+  const read = (): ProjectFile => (hasFile && findProjectFile(cwd, env)) || NO_FILE;
+  // Then the file has only the login, for which the server asks if it is missing.
+  const file = up === undefined ? read() : orElse(NO_FILE, read);
+  const first = file.servers[0] as DescribedServer;
   const { host, port } = up?.addresses[0] ?? addressIn(file, env, isUnderExec);
   if (!isInRun && up === undefined) rejectStranger(cwd, port);
   if (file === NO_FILE && up === undefined) return options;
@@ -76,10 +74,7 @@ function addressIn(file: ProjectFile, env: Env, isUnderExec: boolean): Address {
 /** For a project whose `up` does not run. @throws {Error} When the port is another project's, or not the one that it had. */
 function rejectStranger(cwd: string, port: number): void {
   const last = lastUp(developmentDirectory(cwd));
-  const isProject = projectChain(cwd).some((one) =>
-    MARKERS.some((name) => isThere(join(one, name))),
-  );
-  const other = isProject ? upAt(port, cwd) : undefined;
+  const other = upAt(port, cwd);
   if (other === undefined && (last?.addresses.some((one) => one.port === port) ?? true)) return;
   throw new Error(
     `The servers of this project do not run${other ? `, and port ${port} is that of ${dirname(other)}` : ''}. Start them with valkey-ts up -d, or pass -p.`,

@@ -109,10 +109,12 @@ type Subcommand = keyof typeof SUBCOMMANDS;
 export function readArguments(name: Subcommand, args: readonly string[]): ExecArguments {
   const isUp = name === 'up';
   const program: Command = programFor(name);
-  const {
-    command: [file, ...rest],
-    options,
-  } = splitArguments(args);
+  // A configuration file must come first.
+  const isFileSecond = /^(-d|--detach)$/.test(args[0] ?? '') && /\.conf$/i.test(args[1] ?? '');
+  const { command, options } = splitArguments(
+    isFileSecond ? args.toSpliced(0, 2, args[1] as string, '-d') : args,
+  );
+  const [file, ...rest] = command;
   program.parse(options, { from: 'user' });
   const own = program.opts<OwnOptions>();
   const { detach, dir, explain, port } = own;

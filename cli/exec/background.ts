@@ -21,15 +21,18 @@ import {
   hasOwner,
   lastUp,
   OWNER_LOCK,
+  rejectOlderUp,
   requestStop,
   runningUp,
   type UpRecord,
+  upAt,
 } from '../../testkit/project/development.js';
 import type { ExecArguments } from './arguments.js';
 import { placeData } from './data-places.js';
 import { ownCommand } from './programs.js';
 import type { RunPlan } from './run-plan.js';
-import { differenceTo, LOG_VARIABLE, linesOf, POLL_MS } from './up.js';
+import { checkAddresses } from './sockets.js';
+import { differenceTo, keepsData, LOG_VARIABLE, linesOf, POLL_MS } from './up.js';
 
 const LOG = 'up.log';
 /** A larger log is put aside at the next startup. */
@@ -73,6 +76,10 @@ export async function detach(directory: string, plan: RunPlan, args: ExecArgumen
     const difference =
       differenceTo(running, plan, args) ??
       (moved.length + removed.length > 0 ? 'their data is to move' : undefined);
+    if (running.hasCommand)
+      throw new Error(
+        'the servers already run, but only as long as a command. End it, or stop them with valkey-ts down',
+      );
     if (difference === undefined)
       return ['the servers already run', ...linesOf(directory, running)].forEach(tell);
     if (running.log === undefined || (running.settings.given && args.given.length === 0))
@@ -81,6 +88,12 @@ export async function detach(directory: string, plan: RunPlan, args: ExecArgumen
       );
     // An edit that would be rejected must not take them down.
     placeData(plan, args);
+    const sockets = plan.servers.flatMap(({ listening }) => listening.sockets);
+    await checkAddresses(
+      [],
+      sockets.filter((one) => one.port !== 0 && upAt(one.port, dirname(directory)) !== directory),
+      null,
+    );
     tell(`restarting the servers, because ${difference}`);
     await stopUp(directory);
   }
@@ -110,6 +123,8 @@ export async function detach(directory: string, plan: RunPlan, args: ExecArgumen
   const record = hasEnded ? await settledUp(directory) : undefined;
   if (record !== undefined) return detach(directory, plan, args);
   process.stderr.write(readFileSync(path).subarray(start));
+  if (hasEnded && running)
+    tell('the servers have stopped, and their data is kept. Undo the edit, or follow that advice');
   if (hasEnded) process.exitCode = 1;
 }
 
@@ -120,6 +135,7 @@ export async function down(given: readonly string[]): Promise<void> {
     .parse(given, { from: 'user' })
     .opts();
   const directory = developmentDirectory(process.cwd());
+  rejectOlderUp(directory);
   const isRunning = hasOwner(directory);
   if (isRunning) await stopUp(directory);
   tell(isRunning ? 'the servers have stopped' : `no servers run for ${dirname(directory)}`);
@@ -129,7 +145,7 @@ export async function down(given: readonly string[]): Promise<void> {
 /** @throws {Error} When another process uses it, or it is in a directory that the user has chosen. */
 function deleteData(directory: string): void {
   const data = resolve(directory, lastUp(directory)?.data ?? '');
-  if (data !== directory && isThere(data))
+  if (data !== directory && keepsData(data))
     throw new Error(
       `nothing was deleted, because the data is in ${data}, which --dir has chosen and may have other files. Delete it yourself`,
     );
@@ -162,6 +178,7 @@ export function status(given: readonly string[]): void {
     )
     .parse(given, { from: 'user' });
   const directory = developmentDirectory(process.cwd());
+  rejectOlderUp(directory);
   const [running, last] = [runningUp(directory), lastUp(directory)];
   const state = hasOwner(directory)
     ? 'the servers are starting or stopping'
@@ -174,5 +191,5 @@ export function status(given: readonly string[]): void {
       ]
     : [state, ...(last ? linesOf(directory, { ...last, lines: [] }) : [])];
   process.stdout.write(`${lines.join('\n')}\n`);
-  process.exitCode = running ? 0 : 1;
+  process.exitCode = running && !running.isPartial ? 0 : 1;
 }

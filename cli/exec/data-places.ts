@@ -1,35 +1,42 @@
 /** Gives each server of a run its directory within `--dir` or `.valkey`, and records there whose each directory is. */
 import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
-import { planIn } from '../../in-process/plan-settings.js';
-import { replaceFile } from '../../persistence/replace-file.js';
+import { planIn, planWith } from '../../in-process/plan-settings.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { takeLock } from '../../persistence/system-lock.js';
 import { readTextFile } from '../../persistence/text-file.js';
-import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
+import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { addressKey } from '../../redirect/address.js';
 import { isUsualVariable } from '../../redirect/variables.js';
 import { isThere, orElse } from '../../runtime/probes.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
 import { hasData } from '../../testkit/project/data-directory.js';
-import { isOfUp } from '../../testkit/project/development.js';
+import { isOfUp, writeRecord } from '../../testkit/project/development.js';
 import type { ExecArguments } from './arguments.js';
 import { shellQuoted } from './node-wrapper.js';
-import { assign, asUnused, type Holding, type Identity, labelAmong, labelOf } from './owners.js';
+import {
+  type Assignment,
+  assign,
+  asUnused,
+  type Holding,
+  type Identity,
+  labelAmong,
+  labelOf,
+} from './owners.js';
 import type { PlannedServer, RunPlan } from './run-plan.js';
 
 const SERVERS_RECORD = 'valkey-ts-servers.json';
 const ROOT = '.';
 const DIRECTORY = /^(\.|server-[\w.-]+)$/;
-/** The mark of a server whose addresses the project file does not list. */
-const USUAL = 'the usual addresses';
+/** The mark of a first server that has its address from the usual variables. */
+const USUAL = '$REDIS_URL';
 
 export interface DataPlaces {
   /** Those of the plan, each with its own `dir`. */
   readonly servers: readonly PlannedServer[];
   /** A line for each directory whose server is gone. */
   readonly notes: readonly string[];
-  /** Call it before the servers start, and again when they have stopped. @param isEmpty - For each, whether it has no keys. */
+  /** Call it before the servers start, and again when they have stopped. @param isEmpty - For each, whether it is empty. */
   record(isEmpty?: readonly boolean[]): void;
 }
 
@@ -72,41 +79,27 @@ export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
     ({ id, setup }) => args.hasDir || id === 0 || (typeof id === 'string' && setup.keepsData),
   );
   const identities = sharing.map((one) => identityOf(one, plan));
-  const names = sharing.flatMap(({ setup }) =>
-    DATA_NAMES.map((name) => setup.plan.config.path(name)),
-  );
+  const names = sharing.flatMap(filesOf);
   const stored = readRecord(root) ?? byPosition(root, sharing, identities);
-  const all = stored.filter(({ directory }) => hasData(join(root, directory), names));
-  const { candidates, doubtful, holdings } = assign(identities, all, args.declared);
+  const all = stored.filter(({ directory, files = [] }) =>
+    hasData(join(root, directory), [...names, ...files]),
+  );
+  const assignment = assign(identities, all, args.declared);
+  const { doubtful, holdings } = assignment;
   const pathOf = ({ directory }: Holding): string => relative('.', join(root, directory)) || ROOT;
-  if (doubtful.length > 0) {
-    const choices = doubtful.flatMap((one) => {
-      const label = labelAmong(one, all);
-      const to = candidates.map((server) => `    --moved ${quoted(`${label}=${labelOf(server)}`)}`);
-      return [
-        `  For the data of ${label} in ${pathOf(one)}:`,
-        ...to,
-        `    --removed ${quoted(label)}`,
-      ];
-    });
-    throw new Error(
-      [
-        'cannot tell whose data is whose, because the servers have changed. Undo the edit, or add one choice for each to the next run. No choice deletes data.',
-        ...choices,
-        '  A server with a "name" in valkey-ts.config.json keeps its data through other edits.',
-      ].join('\n'),
-    );
-  }
+  if (doubtful.length > 0) throw doubtError(assignment, all, pathOf);
   const unused = all.filter((one) => ![...holdings.values()].includes(one));
   const taken = all.map(({ directory }) => directory.toLowerCase());
   const directories = identities.map(
     (one) => holdings.get(one)?.directory ?? newDirectory(root, one, taken, names),
   );
+  const notes: string[] = [];
   const servers = plan.servers.map((one) => {
-    const directory = directories[sharing.indexOf(one)] ?? ROOT;
-    return directory === ROOT
-      ? one
-      : { ...one, setup: { ...one.setup, plan: planIn(one.setup.plan, directory) } };
+    const index = sharing.indexOf(one);
+    const directory = directories[index] ?? ROOT;
+    const own = directory === ROOT ? one.setup.plan : planIn(one.setup.plan, directory);
+    const files = isOfUp(root) ? holdings.get(identities[index] as Identity)?.files : undefined;
+    return withFiles({ ...one, setup: { ...one.setup, plan: own } }, files, notes);
   });
   const kept = unused.map((one) => asUnused(one, identities));
   const record = (isEmpty: readonly boolean[] = []): void => {
@@ -114,15 +107,63 @@ export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
     const inUse = identities.map((one, i) => ({
       ...one,
       directory: directories[i],
+      files: filesOf(servers.find(({ id }) => id === sharing[i]?.id) as PlannedServer),
       isInUse: true,
       isEmpty: isEmpty[plan.servers.indexOf(sharing[i] as PlannedServer)] || undefined,
     }));
     const text = `${JSON.stringify({ servers: [...inUse, ...kept] }, null, 2)}\n`;
-    replaceFile(new SystemDisk(), join(root, SERVERS_RECORD), byteString(text));
+    writeRecord(join(root, SERVERS_RECORD), text);
   };
   const noteOf = (one: Holding): string =>
     `no server has the data in ${pathOf(one)}. To use it, restore its entry, or pass --moved ${quoted(`${labelAmong(one, kept)}=SERVER`)}`;
-  return { servers, notes: kept.filter(({ isEmpty }) => !isEmpty).map(noteOf), record };
+  return {
+    servers,
+    notes: [...notes, ...kept.filter(({ isEmpty }) => !isEmpty).map(noteOf)],
+    record,
+  };
+}
+
+function doubtError(
+  { candidates, doubtful }: Assignment,
+  all: readonly Holding[],
+  pathOf: (holding: Holding) => string,
+): Error {
+  const choices = doubtful.flatMap((one) => {
+    const label = labelAmong(one, all);
+    const to = candidates.map((server) => `    --moved ${quoted(`${label}=${labelOf(server)}`)}`);
+    return [
+      `  For the data of ${label} in ${pathOf(one)}:`,
+      ...to,
+      `    --removed ${quoted(label)}`,
+    ];
+  });
+  return new Error(
+    [
+      'cannot tell whose data is whose, because the servers have changed. Undo the edit, or add one choice for each to the next run. No choice deletes data.',
+      ...choices,
+      '  A server with a "name" in valkey-ts.config.json keeps its data through other edits.',
+    ].join('\n'),
+  );
+}
+
+const filesOf = ({ setup }: PlannedServer): string[] =>
+  DATA_NAMES.map((name) => setup.plan.config.path(name));
+
+/** Under `up`, a server keeps the names of its files, or it would start empty or from older ones. */
+function withFiles(
+  server: PlannedServer,
+  files: readonly string[] | undefined,
+  notes: string[],
+): PlannedServer {
+  if (files === undefined || files.join() === filesOf(server).join()) return server;
+  const plan = planWith(
+    server.setup.plan,
+    new Map(DATA_NAMES.map((name, i) => [name, files[i] as string])),
+  );
+  notes.push(
+    `${plan.config.path('dir')} keeps the names of its files: ${files.join(', ')}. New ones apply after down --volumes`,
+  );
+  return { ...server, setup: { ...server.setup, plan } };
 }
 
 const quoted = (text: string): string => (/^[\w=:./-]+$/.test(text) ? text : shellQuoted(text));
@@ -147,7 +188,15 @@ function identityOf(
   );
   return {
     name,
-    marks: [...(id === 0 && hasUsualAddresses ? [USUAL] : []), ...templates, ...marks],
+    marks: [
+      ...(id === 0 &&
+      hasUsualAddresses &&
+      variables.named.agreed.some((one) => isUsualVariable(one.name))
+        ? [USUAL]
+        : []),
+      ...templates,
+      ...marks,
+    ],
     addresses: hasUsualAddresses ? rows : described.addresses.map(addressKey),
     settings: hash('sha256', JSON.stringify([options, sentinel?.name])).slice(0, 16),
   };

@@ -20,6 +20,7 @@ import { settingsFor } from '../../server/config/given-settings.js';
 import {
   becomeOwner,
   developmentDirectory,
+  rejectOlderUp,
   type UpRecord,
 } from '../../testkit/project/development.js';
 import type { DescribedServer, ProjectFile } from '../../testkit/project/project-file.js';
@@ -39,11 +40,11 @@ import { needsEngine } from './setup.js';
 import { checkAddresses } from './sockets.js';
 import {
   announce,
+  attend,
   checkLastDirectory,
   differenceTo,
   hasTerminal,
   LOG_VARIABLE,
-  obeyDown,
   settingsOf,
   untilStopped,
   withDevelopmentDirectory,
@@ -69,8 +70,10 @@ export async function exec(name: Runner, given: readonly string[]): Promise<void
   try {
     if (name === 'down') return await down(given);
     if (name === 'status') return status(given);
+    if (name === 'up' && !hasTerminal()) process.on('SIGHUP', () => {});
     const read = readArguments(name, given);
     const home = read.isUp ? developmentDirectory(process.cwd()) : undefined;
+    if (home) rejectOlderUp(home);
     const args = home ? withDevelopmentDirectory(read, home) : read;
     const plan = planRun(args);
     if (args.explains) return await explain(plan, args, given);
@@ -87,7 +90,12 @@ export async function exec(name: Runner, given: readonly string[]): Promise<void
   } catch (error) {
     const { message } = error as Error;
     if (error instanceof FatalConfigError) process.stderr.write(message, 'latin1');
-    else tell(message);
+    else
+      tell(
+        name === 'up'
+          ? message.replace('choose another dir', 'pass --removed with its name or address')
+          : message,
+      );
     cleanup.early.close();
     await cleanup.stopCommand();
     process.exit(1);
@@ -137,14 +145,16 @@ async function serve(
   const plainRoutes = routesOf(served, plan, args, run);
   const routes = (await first?.prepare(plainRoutes)) ?? plainRoutes;
   const consoles = (await first?.openConsoles()) ?? [];
+  let update = (): void => {};
   if (home) {
     const own = {
+      hasCommand: args.command !== null,
       directory: home,
       data: args.config.path('dir'),
       log: process.env[LOG_VARIABLE],
       settings: settingsOf(plan, args),
     };
-    announce(running, consoles, routes, own);
+    update = announce(running, consoles, routes, own);
   } else {
     if (process.stderr.isTTY) tell(`listening at ${served.map(addressTextOf).join(', ')}`);
     for (const url of consoles) tell(`the console is at ${url}`);
@@ -155,7 +165,7 @@ async function serve(
     ? runCommand(args.command, environmentFor(routes, plan, run, tell), interrupts, tell)
     : untilStopped(running);
   cleanup.stopCommand = command.stop;
-  if (home) obeyDown(home, command);
+  if (home) attend(home, update, command);
   const servers = first ?? (await startEngines());
   servers.serve(routes, command);
   early.admit();
@@ -179,6 +189,10 @@ function join(running: UpRecord, plan: RunPlan, args: ExecArguments): void {
       `this project's servers already run${difference ? `, but ${difference}` : ''}. See valkey-ts status, or stop them with valkey-ts down, which keeps their data`,
     );
   if (!plan.isNodeOnly) checkDisputes(plan.variables, 'up');
+  if (running.hasCommand)
+    tell(
+      'using the servers of another command, which end with it. To keep them, start them with up -d',
+    );
   const run = newRunDirectory();
   const plain = routesOf([], plan, args, run);
   const { own, ...theirs } = running.routes;

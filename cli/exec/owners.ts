@@ -3,7 +3,7 @@
 /** What tells one server from the others. */
 export interface Identity {
   readonly name?: string | undefined;
-  /** What stays when its port changes: its variables, the addresses that name one, or that it has the usual addresses. */
+  /** What stays when its port changes: its variables, the addresses that name one, of which the usual ones count as one. */
   readonly marks: readonly string[];
   readonly addresses: readonly string[];
   /** A hash of its options. */
@@ -15,8 +15,10 @@ export interface Holding extends Identity {
   readonly directory: string;
   /** Whether that server was part of the last run. */
   readonly isInUse: boolean;
-  /** Whether it had no keys when it stopped. Nothing can be lost then, so it causes no doubt. */
+  /** Whether it was empty when it stopped. Nothing can be lost then, so it causes no doubt. */
   readonly isEmpty?: boolean | undefined;
+  /** Its values of `DATA_NAMES`. */
+  readonly files?: readonly string[] | undefined;
 }
 
 /** What the user has said about an edit. */
@@ -73,8 +75,17 @@ export function assign(
     }
   };
   pair((server, { name }) => name !== undefined && name === server.name);
-  pair((server, one) => mayBe(server, one) && overlap(server.marks, one.marks) && !one.isEmpty);
-  pair((server, one) => mayBe(server, one) && overlap(server.marks, one.marks));
+  const isMarked = (server: Identity, one: Holding): boolean =>
+    mayBe(server, one) && overlap(server.marks, one.marks);
+  const hasAddress = (server: Identity, one: Holding): boolean =>
+    mayBe(server, one) && overlap(server.addresses, one.addresses);
+  pair((server, one) => isMarked(server, one) && !one.isEmpty);
+  // One that has had no data, and now has the address of one with data, may or may not be that one.
+  for (const server of open()) {
+    const withData = free().some((one) => hasAddress(server, one) && one.isInUse && !one.isEmpty);
+    if (withData && free().some((one) => isMarked(server, one))) rivals.add(server);
+  }
+  pair(isMarked);
   const certain = new Set(holdings.keys());
   const isUnchanged = (server: Identity, one: Holding): boolean =>
     server.settings === one.settings && overlap(server.addresses, one.addresses);
@@ -84,12 +95,10 @@ export function assign(
       (server) =>
         server.settings === holding.settings && !all.some((one) => isUnchanged(server, one)),
     );
-  pair(
-    (server, one) =>
-      mayBe(server, one) &&
-      overlap(server.addresses, one.addresses) &&
-      (isUnchanged(server, one) || !hasMoved(one)),
-  );
+  const staysThere = (server: Identity, one: Holding): boolean =>
+    hasAddress(server, one) && (isUnchanged(server, one) || !hasMoved(one));
+  pair((server, one) => staysThere(server, one) && !one.isEmpty);
+  pair(staysThere);
 
   // A server that only its address identifies may be another one that has taken that address.
   const isCandidate = (server: Identity, { name }: Holding): boolean =>

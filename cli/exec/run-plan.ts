@@ -1,10 +1,12 @@
 /** Plans one run: its servers, the addresses of each, and their sockets. Nothing is opened. */
+import { dirname } from 'node:path';
 import { type Address, addressKey, isLocalhost } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import type { ServedAddress, ServerId } from '../../redirect/routes.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
 import { optionsOfOther, planAddresses } from '../../testkit/project/address-plan.js';
 import { besideUp } from '../../testkit/project/beside-up.js';
+import { developmentDirectory } from '../../testkit/project/development.js';
 import { EnvFiles } from '../../testkit/project/env-files.js';
 import {
   type DescribedServer,
@@ -45,9 +47,13 @@ export interface RunPlan {
 export function planRun(args: ExecArguments): RunPlan {
   const { config, isUp, listen, programs } = args;
   const files = new EnvFiles(process.cwd(), isUp ? 'development' : 'test');
+  // The servers of `up` are the same from each package.
+  const ofHome =
+    isUp && new EnvFiles(dirname(developmentDirectory(process.cwd())), 'development').preferred;
   const dataNames = DATA_NAMES.map((name) => config.path(name));
   const read =
-    findProjectFile(process.cwd(), { ...files.preferred, ...process.env }, dataNames) ?? NO_FILE;
+    findProjectFile(process.cwd(), { ...files.preferred, ...ofHome, ...process.env }, dataNames) ??
+    NO_FILE;
   const file = {
     ...(isUp ? read : besideUp(read, listen ?? read.listen)),
     ...(listen !== undefined && { listen }),

@@ -1,6 +1,7 @@
 /** All servers of one `valkey-ts exec`, from their startup to the exit code of the run. Importing this loads the engine. */
 
 import type { ValkeyServer } from '../../in-process/index.js';
+import { holdsNothing } from '../../in-process/initial-data.js';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
 import { TestConsole } from '../../in-process/test-console.js';
 import type { Routes } from '../../redirect/routes.js';
@@ -164,7 +165,7 @@ export class RunServers {
     if (command !== null && (code !== 0 || isRejected))
       this.report?.write(command[0], failure, isRejected);
     const empty = this.running.map(({ deployment }) =>
-      deployment.nodes.every((one) => !one.isClosed && one.engine.context.keyspace.size === 0),
+      deployment.nodes.every((one) => !one.isClosed && holdsNothing(one.engine)),
     );
     const isSaved = await saveAll(this.running);
     if (isSaved) recordEmpty(empty);

@@ -132,9 +132,10 @@ function saveReplicas(
     if (sentinels.length > 0 && node.engine.context.isReplica) save();
     node.lifetime.onRoleChange = () => {
       const { context } = node.engine;
-      // The Sentinels undo a promotion that they have not asked for.
-      const primaries = nodes.filter((one) => !one.isClosed && !one.engine.context.isReplica);
-      const next = context.isReplica ? primaries.length === 1 && primaries[0] : node;
+      // Beside another primary, a promotion counts only if a Sentinel has asked for it.
+      const primaries = nodes.filter((one) => !one.isDown && !one.engine.context.isReplica);
+      const isChosen = !context.isReplica && sentinels.some((one) => one.isPrimary(node));
+      const next = primaries.length === 1 ? primaries[0] : isChosen && node;
       if (!context.isReplica) save();
       if (next && sentinels.length > 0)
         context.attempt('while the new primary was recorded', () => record(next));

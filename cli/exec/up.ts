@@ -8,12 +8,12 @@ import { byteString } from '../../protocol/bytes/bytes.js';
 import { type Address, addressKey, formatAddress, loopbackAt } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import { type Routes, routedPort } from '../../redirect/routes.js';
+import type { NamedAddress } from '../../redirect/variables.js';
 import { SystemClock } from '../../runtime/clock.js';
 import { isThere } from '../../runtime/probes.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import { hasData } from '../../testkit/project/data-directory.js';
 import {
-  developmentDirectory,
   lastUp,
   makeDevelopmentDirectory,
   projectChain,
@@ -35,7 +35,7 @@ export const POLL_MS = 25;
 
 const shown = (path: string): string => shellQuoted(relative('.', path) || '.');
 /** Only a server in a subdirectory may have data, after others were removed. */
-const keepsData = (directory: string): boolean => hasData(directory, [], /^server-/);
+export const keepsData = (directory: string): boolean => hasData(directory, [], /^server-/);
 
 /**
  * Gives `up` its directory, unless `--dir` names one. That of a file is a real server's, or belongs to the tests.
@@ -55,23 +55,25 @@ export function withDevelopmentDirectory(args: ExecArguments, directory: string)
   return { ...args, hasDir: true, parameters: [...args.parameters, 'dir'] };
 }
 
-/** A project file that was added or moved changes the directory. One without a project file beside it may be the earlier one. */
+/** A project file that was added or moved changes the directory, and so does a run elsewhere in a workspace. */
 function checkNeighbours(directory: string): void {
   const home = dirname(directory);
-  if (!isThere(join(home, PROJECT_FILE))) return;
+  const chain = projectChain(home);
+  const hasFile = isThere(join(home, PROJECT_FILE));
+  const isRoot = ['.git', 'package.json'].some((name) => isThere(join(home, name)));
+  const root = hasFile ? (chain.at(-1) as string) : home;
   const isLeft = (one: string): boolean =>
     one !== home &&
+    keepsData(join(one, UP_DIRECTORY)) &&
     !isThere(join(one, PROJECT_FILE)) &&
-    (one.length < home.length ||
-      (developmentDirectory(dirname(one)) === directory && !isThere(join(one, '.git')))) &&
-    keepsData(join(one, UP_DIRECTORY));
-  const left = [...projectChain(home), ...subdirectoriesOf(home)].filter(isLeft);
+    projectChain(one).includes(root);
+  const left = hasFile || isRoot ? [root, ...subdirectoriesOf(root)].filter(isLeft) : [];
   if (left.length === 0) return;
   const earlier = left.map((one) => join(one, UP_DIRECTORY));
   throw new Error(
     [
       `an earlier run has kept data in ${earlier.join(' and ')}, but the project's directory is now ${directory}.`,
-      '  To use that data, stop its servers and move it:',
+      '  To use that data, stop its servers and move one directory:',
       ...earlier.map((one) => `    mv ${shown(one)} ${shown(directory)}`),
       '  To start empty, and leave it where it is:',
       `    mkdir ${shown(directory)}`,
@@ -88,7 +90,10 @@ export function checkLastDirectory(directory: string): void {
   );
 }
 
-export function settingsOf({ file }: RunPlan, { given }: ExecArguments): UpRecord['settings'] {
+export function settingsOf(
+  { file, variables }: RunPlan,
+  { given }: ExecArguments,
+): UpRecord['settings'] {
   const servers = file.servers.map(({ addresses, name, options, sentinel }) => [
     addresses,
     name,
@@ -96,12 +101,20 @@ export function settingsOf({ file }: RunPlan, { given }: ExecArguments): UpRecor
     sentinel,
   ]);
   const hashOf = (value: unknown): string => hash('sha256', JSON.stringify(value));
-  return { project: hashOf(servers), given: given.length > 0 ? hashOf(given) : undefined };
+  const byName = Map.groupBy(variables.named.agreed, ({ name }) => name);
+  const keysOf = (all: readonly NamedAddress[]): string =>
+    all.map(({ address }) => address && addressKey(address)).join();
+  return {
+    project: hashOf(servers),
+    given: given.length > 0 ? hashOf(given) : undefined,
+    logins: variables.logins.map(hashOf),
+    variables: Object.fromEntries([...byName].map(([name, all]) => [name, keysOf(all)])),
+  };
 }
 
 /** Why the running servers are not those that this command line would start; undefined if they are. One without settings takes any. */
 export function differenceTo(
-  { routes, settings }: UpRecord,
+  { isPartial, routes, settings }: UpRecord,
   plan: RunPlan,
   args: ExecArguments,
 ): string | undefined {
@@ -109,36 +122,55 @@ export function differenceTo(
   if (own.project !== settings.project)
     return 'the project file, or a variable that it names, has changed';
   if ((own.given ?? settings.given) !== settings.given) return 'they have other settings';
-  const missing = plan.table.find(
-    (one) => routedPort(routes.ports, one) === undefined && !routes.own.includes(addressKey(one)),
-  );
-  return missing && `they do not serve ${formatAddress(missing)}`;
+  const sockets =
+    own.given === settings.given ? plan.servers.flatMap(({ listening }) => listening.sockets) : [];
+  const missing =
+    plan.table.find(
+      (one) => routedPort(routes.ports, one) === undefined && !routes.own.includes(addressKey(one)),
+    ) ?? sockets.find((one) => !routes.listening?.includes(addressKey(one)));
+  if (missing !== undefined) return `they do not serve ${formatAddress(missing)}`;
+  const isMoved = ([name, key]: [string, string]): boolean =>
+    (settings.variables[name] ?? key) !== key &&
+    plan.servers.some(({ setup }) => setup.described.hasUsualAddresses);
+  const [moved] = Object.entries(own.variables).find(isMoved) ?? [];
+  if (moved !== undefined) return `${moved} has changed`;
+  if (own.logins.some((one) => !settings.logins.includes(one))) return 'a variable has a new login';
+  return isPartial && args.detaches ? 'one has been shut down' : undefined;
 }
 
-/** Prints where the servers are, and records that until the process exits. @param consoles - A URL for each. */
+/**
+ * Prints where the servers are, and records that until the process exits.
+ *
+ * @param consoles - A URL for each.
+ * @returns A function that brings the record up to date.
+ */
 export function announce(
   running: readonly RunningServer[],
   consoles: readonly string[],
   { ips, listening, ports, rules }: Routes,
-  own: Pick<UpRecord, 'log' | 'settings'> & { readonly directory: string; readonly data: string },
-): void {
+  own: Pick<UpRecord, 'hasCommand' | 'log' | 'settings'> & {
+    readonly directory: string;
+    readonly data: string;
+  },
+): () => void {
   const [first] = running as [RunningServer];
   const { data, directory, ...others } = own;
-  const record: UpRecord = {
+  const current = (): UpRecord => ({
     ...others,
     pid: process.pid,
     addresses: [plainAddressOf(first), ...running.flatMap(({ sockets }) => sockets)].map(
       ({ host, port }) => ({ host, port }),
     ),
     isCluster: first.deployment.primary.engine.cluster !== null,
+    isPartial: running.some(({ deployment }) => deployment.servers.some(({ isDown }) => isDown)),
     lines: running.flatMap((one, i) => [...describe(one), `the console is at ${consoles[i]}`]),
     data: relative(directory, data),
     routes: { ips, listening, ports, own: rules.own },
-  };
+  });
   // Whoever waits for the record or for the last line must find the other.
-  if (record.log === undefined) recordUp(directory, record);
-  for (const line of linesOf(directory, record)) tell(line);
-  if (record.log !== undefined) recordUp(directory, record);
+  const update = own.log === undefined ? recordUp(directory, current) : undefined;
+  for (const line of linesOf(directory, current())) tell(line);
+  return update ?? recordUp(directory, current);
 }
 
 export function linesOf(directory: string, { data, lines, log }: UpRecord): string[] {
@@ -150,7 +182,7 @@ export function linesOf(directory: string, { data, lines, log }: UpRecord): stri
 }
 
 const plainAddressOf = ({ deployment }: RunningServer): Address =>
-  loopbackAt(deployment.primary.port);
+  loopbackAt(deployment.currentPrimary.port);
 
 /** Without a password, because it is printed. */
 function describe(server: RunningServer): string[] {
@@ -158,7 +190,7 @@ function describe(server: RunningServer): string[] {
   const { name } = setup.described;
   const urlOf = (address: Address): string => {
     if (address.port === 0) return address.host;
-    const { engine, tlsPort } = deployment.serverAt(address);
+    const { engine, isDown, tlsPort } = deployment.serverAt(address);
     const role = engine.sentinel
       ? ' (Sentinel)'
       : engine.cluster
@@ -166,7 +198,7 @@ function describe(server: RunningServer): string[] {
         : engine.context.isReplica
           ? ' (replica)'
           : '';
-    return `${address.port === tlsPort ? 'rediss' : 'redis'}://${formatAddress(address)}${role}`;
+    return `${address.port === tlsPort ? 'rediss' : 'redis'}://${formatAddress(address)}${isDown ? ' (shut down)' : role}`;
   };
   const urls = (sockets.length > 0 ? sockets : [plainAddressOf(server)]).map(urlOf);
   const remote = addressesOf(setup.described)
@@ -200,13 +232,13 @@ export function untilStopped(running: readonly RunningServer[]): RunningCommand 
   return { result, stop: () => Promise.resolve(stop()).then(() => result) };
 }
 
-/** Ends the run when `down` asks for that. */
-export function obeyDown(directory: string, command: RunningCommand): void {
+/** Keeps the record current, and ends the run when `down` asks for that. */
+export function attend(directory: string, update: () => void, command: RunningCommand): void {
   const timer = new SystemClock({ keepsAlive: false }).every(
     () => 4 * POLL_MS,
     () => {
       const reason = reasonToStop(directory);
-      if (reason === undefined) return;
+      if (reason === undefined) return update();
       timer.cancel();
       tell(
         reason === 'request'

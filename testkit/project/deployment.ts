@@ -88,13 +88,19 @@ export class Deployment {
     return [...new Set([this.primary, ...this.nodes, ...this.sentinels])];
   }
 
+  /** Differs from `primary` after a Sentinel's failover in this run. */
+  get currentPrimary(): ValkeyServer {
+    const isChosen = (node: ValkeyServer) =>
+      this.sentinels.some((one) => !one.isClosed && one.isPrimary(node));
+    return this.nodes.find((node) => node !== this.primary && isChosen(node)) ?? this.primary;
+  }
+
   /** For a report: the events of all servers, and the data of the primaries. */
   reported(): Reported[] {
     const { cluster, nodes, sentinels } = this;
     if (cluster !== undefined) return cluster.reported();
     if (sentinels.length === 0) return [nodes[0].reported('')];
-    const primary =
-      nodes.find((node) => sentinels.some((one) => one.isPrimary(node))) ?? this.primary;
+    const primary = this.currentPrimary;
     return [
       ...nodes.map((node, i) => ({
         ...node.reported(`node ${i}`),

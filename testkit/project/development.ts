@@ -11,6 +11,7 @@ import { SystemDisk } from '../../persistence/system-disk.js';
 import { isLocked, takeLock } from '../../persistence/system-lock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import type { Address } from '../../redirect/address.js';
+import { mayBeTaken } from '../../redirect/local-servers.js';
 import type { Routes } from '../../redirect/routes.js';
 import { isThere, orElse } from '../../runtime/probes.js';
 
@@ -33,8 +34,17 @@ export interface UpRecord {
   readonly data: string;
   /** Set if it runs in the background. */
   readonly log?: string | undefined;
-  /** Hashes of the project file, and of the command line if that had settings. */
-  readonly settings: { readonly project: string; readonly given?: string | undefined };
+  /** Whether a client has shut one of its servers down. */
+  readonly isPartial: boolean;
+  /** Whether it lasts only as long as a command. */
+  readonly hasCommand: boolean;
+  /** Hashes of the project file, of the command line if that had settings, and of each login; and the address in each variable. */
+  readonly settings: {
+    readonly project: string;
+    readonly given?: string | undefined;
+    readonly logins: readonly string[];
+    readonly variables: Readonly<Record<string, string>>;
+  };
   /** For a command that joins it. */
   readonly routes: Pick<Routes, 'ips' | 'listening' | 'ports'> & {
     readonly own: readonly string[];
@@ -55,11 +65,14 @@ export function projectChain(cwd: string): string[] {
   return parents.slice(0, Math.max(0, root < 0 ? rootBy('package.json') : root) + 1);
 }
 
-/** The nearest one that has been used, or that would be beside a project file. Otherwise that of the working directory. */
+/** The nearest one that has been used, or that would be beside a project file. Otherwise that of the package or the repository. */
 export function developmentDirectory(cwd: string): string {
   const isHome = (one: string): boolean =>
     isThere(join(one, PROJECT_FILE)) || isThere(join(one, UP_DIRECTORY, RECORD));
-  return join(projectChain(cwd).find(isHome) ?? cwd, UP_DIRECTORY);
+  const chain = projectChain(cwd);
+  const home =
+    chain.find(isHome) ?? chain.find((one) => isThere(join(one, 'package.json'))) ?? chain.at(-1);
+  return join(home as string, UP_DIRECTORY);
 }
 
 /** Creates the directory, and keeps it out of git. @throws {Error} The system's error. */
@@ -79,8 +92,12 @@ export function isOfUp(path: string): boolean {
 
 /** Undefined if no `up` has served there, or only that of 2.0.0. */
 export function lastUp(directory: string): UpRecord | undefined {
-  const record = orElse(null, () => JSON.parse(readFileSync(join(directory, RECORD), 'utf8')));
-  return record?.routes ? record : undefined;
+  const record = readRecord(directory);
+  return record?.routes ? (record as UpRecord) : undefined;
+}
+
+function readRecord(directory: string): Partial<UpRecord> | null {
+  return orElse(null, () => JSON.parse(readFileSync(join(directory, RECORD), 'utf8')));
 }
 
 /** The `up` of a directory, if its servers answer. One that was killed has left its record, but not its lock. */
@@ -102,14 +119,38 @@ export function becomeOwner(directory: string): boolean {
   return true;
 }
 
-/** Call it as the owner, when the servers answer. @throws {Error} When the record cannot be written. */
-export function recordUp(directory: string, record: UpRecord): void {
-  const write = (more = {}): void =>
-    replaceFile(
-      new SystemDisk(),
-      join(directory, RECORD),
-      byteString(JSON.stringify({ ...record, ...more })),
+/** @throws {Error} The system's, with the path. */
+export function writeRecord(path: string, text: string): void {
+  try {
+    replaceFile(new SystemDisk(), path, byteString(text));
+  } catch (cause) {
+    throw new Error(`${path}: ${(cause as Error).message}`, { cause });
+  }
+}
+
+/** That of 2.0.0 has no lock, but its record has a process and an address while it runs. @throws {Error} When it does. */
+export function rejectOlderUp(directory: string): void {
+  const { addresses, pid, routes } = readRecord(directory) ?? {};
+  const [address] = Array.isArray(addresses) && !routes ? addresses : [];
+  if (address && orElse(false, () => process.kill(pid as number, 0)) && mayBeTaken(address))
+    throw new Error(
+      `an older valkey-ts up serves ${directory}. Stop it with Ctrl+C in its terminal, or with: kill ${pid}`,
     );
+}
+
+/**
+ * Call it as the owner, when the servers answer.
+ *
+ * @returns A function that brings the record up to date.
+ * @throws {Error} When it cannot be written.
+ */
+export function recordUp(directory: string, current: () => UpRecord): () => void {
+  let [record, written] = [current(), ''];
+  const write = (more = {}): void => {
+    const text = JSON.stringify({ ...record, ...more });
+    if (text !== written) writeRecord(join(directory, RECORD), text);
+    written = text;
+  };
   write();
   const lock = takeLock(directory, RECORD);
   const signs = portsOf(record).map(signOf);
@@ -124,6 +165,10 @@ export function recordUp(directory: string, record: UpRecord): void {
     if (isThere(join(directory, RECORD))) orElse(undefined, () => write({ exitCode }));
     lock?.release();
   });
+  return () => {
+    record = current();
+    orElse(undefined, write);
+  };
 }
 
 /** All of its TCP ports, also those for TLS and `http-port`. */
@@ -132,8 +177,9 @@ function portsOf({ addresses, routes }: UpRecord): number[] {
   return [...new Set([...addresses.map(({ port }) => port), ...own])].filter(Boolean);
 }
 
-/** The file that names the directory of the `up` at a port, for programs of other projects. */
-const signOf = (port: number): string => join(tmpdir(), `valkey-ts-up-${port}`);
+/** The file that names the directory of the `up` at a port, for programs of other projects, whose `TMPDIR` may differ. */
+const signOf = (port: number): string =>
+  join(process.platform === 'win32' ? tmpdir() : '/tmp', `valkey-ts-up-${port}`);
 
 /** The directory of the `up`, of any project, that listens at a local port. */
 export function upAt(port: number, cwd: string): string | undefined {

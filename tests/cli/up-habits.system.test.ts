@@ -36,7 +36,7 @@ t.test('up -d, status and down, from any directory of the project', async (t) =>
   t.match(await valkey('status'), /^1 no servers run/);
   t.match(await valkey('down'), /^0 .*no servers run/);
   t.equal(existsSync(join(cwd, '.valkey')), false);
-  const results = await Promise.all([1, 2, 3].map(() => valkey(`up -d --port ${port}`)));
+  const results = await Promise.all([1, 2, 3].map(() => valkey(`up -d --port ${port}`, 'src')));
   for (const result of results)
     t.matchStrict(result, new RegExp(`^0 .*listening at redis://localhost:${port}\n`, 's'));
   t.match(await valkey('up -d', 'src'), /^0 .*already run/);
@@ -161,7 +161,7 @@ t.test('tests run beside the ports of up, and do not reach them', async (t) => {
 
 t.test('no run starts empty beside the data of the last one', async (t) => {
   const port = await freePort();
-  const { cwd, run, valkey, write } = checkout(t, { 'api/index.js': '' });
+  const { cwd, run, valkey, write } = checkout(t, { 'api/package.json': {} });
   const count = (options = '', directory = '.') =>
     valkey(`up --port ${port}${options} -- ${VALKEY_TS.join(' ')} cli incr n`, directory);
   t.match(await count('', 'api'), /^0 1\n/);
@@ -177,6 +177,78 @@ t.test('no run starts empty beside the data of the last one', async (t) => {
   t.ok(existsSync(join(cwd, 'elsewhere/appendonlydir')));
   t.match(await count(' --dir .valkey'), /^0 4\n/);
   t.match(await count(), /^0 5\n/);
+});
+
+t.test('an edit of the variables keeps the data, or is rejected', async (t) => {
+  const port = await freePorts(3);
+  const { valkey, write } = checkout(t);
+  const edit = (variables, options = '') => {
+    write(
+      '.env',
+      Object.entries(variables)
+        .map(([name, i]) => `${name}=redis://localhost:${port + i}`)
+        .join('\n'),
+    );
+    return valkey(`up -d${options}`);
+  };
+  await edit({ REDIS_URL: 0, JOBS_URL: 1 });
+  await ask(port, 'SET', 'owner', 'main');
+  await ask(
+    port + 1,
+    'FUNCTION',
+    'LOAD',
+    "#!lua name=jobs\nserver.register_function('f', function() return 7 end)",
+  );
+  t.match(
+    await edit({ REDIS_URL: 1, JOBS_URL: 0 }),
+    /^0 .*restarting the servers, because \w+ has changed/,
+  );
+  t.match(await ask(port + 1, 'GET', 'owner'), 'main');
+  await valkey('down');
+  t.match(await edit({ REDIS_URL: 1, QUEUE_URL: 2 }), /^1 .*cannot tell/, 'functions are data');
+  t.match(await edit({ CACHE_URL: 1, JOBS_URL: 0 }, ` --port ${port + 2}`), /^1 .*cannot tell/);
+  t.match(await edit({ REDIS_URL: 1, QUEUE_URL: 0 }), /^0 /);
+  t.match(await ask(port, 'FCALL', 'f', '0'), ':7');
+});
+
+t.test(
+  'the files of a server keep their names, and up -d restarts one that was shut down',
+  async (t) => {
+    const port = await freePorts(2);
+    const other = { name: 'b', addresses: `localhost:${port + 1}` };
+    const { valkey, write } = checkout(t);
+    for (const [i, config] of [
+      {},
+      { appendfilename: 'x.aof' },
+      { appenddirname: 'x' },
+      {},
+    ].entries()) {
+      write(FILE, { servers: [{ name: 'a', addresses: `localhost:${port}`, config }, other] });
+      await valkey('up -d');
+      t.match(await ask(port, 'INCR', 'n'), `:${i + 1}`);
+    }
+    await valkey('cli shutdown');
+    await until(async () => /^1 .*\(shut down\)/s.test(await valkey('status')));
+    t.match(await valkey('up -d'), /^0 .*restarting/);
+    t.equal(await valkey('cli get n'), '0 4');
+  },
+);
+
+t.test('only the primary that the Sentinels name has the data of the next run', async (t) => {
+  const port = await freePorts(3);
+  const sentinel = { name: 'main', addresses: `localhost:${port + 2}` };
+  const { valkey } = checkout(
+    t,
+    fileAt(port, { addresses: [0, 1].map((i) => `localhost:${port + i}`), replicas: 1, sentinel }),
+  );
+  await valkey('up -d');
+  await ask(port + 1, 'REPLICAOF', 'NO', 'ONE');
+  await valkey('cli set owner first');
+  await valkey('down');
+  await valkey('up -d');
+  t.equal(await valkey('cli get owner'), '0 first');
+  await untilReply(() => ask(port + 2, 'SENTINEL', 'FAILOVER', 'main'), /OK/);
+  await until(async () => (await valkey('cli config get port')) === `0 port\n${port + 1}`);
 });
 
 t.test('with exec --dir, data follows a name or a variable', async (t) => {
