@@ -15,6 +15,7 @@ import { runInThisContext } from 'node:vm';
 import type { TimerGlobals } from '../api/index.js';
 import { BUN_FAKES } from './bun-fakes.js';
 import { type Clock, type Deadlines, isNativeDateNow, SystemClock, type Timer } from './clock.js';
+import { AWAITED_TIMER } from './true-timers.js';
 
 /** How often lost and overdue timeouts are looked for, in real time. */
 const CHECK_PERIOD_MS = 10;
@@ -153,7 +154,10 @@ export class TimersClock implements Clock {
       isPending = false;
       task();
     };
-    const timer = unlessBroken(() => globals.setTimeout(run, delayMs));
+    const marks = this.system === this.real ? [] : [AWAITED_TIMER];
+    const timer = unlessBroken(() =>
+      Reflect.apply(globals.setTimeout, globals, [run, delayMs, ...marks]),
+    );
     isPending = true;
     return () => {
       // Asked to clear a timer that has run, or that a reset has dropped, the fakes of `node:test` remove another one.

@@ -1,7 +1,9 @@
 /** Recognizes the timers of a test runner, which stay in real time so that a test that hangs still fails. */
 import util from 'node:util';
 
-const MAX_FRAMES = 16;
+const MAX_FRAMES = 12;
+/** A stack takes 50 µs, which the many short timers of a polling loop are spared. */
+const MIN_LIMIT_MS = 20;
 const NODE_TIMERS = /^node:(internal\/(async_hooks|timers)|timers)/;
 const RUNNER =
   /^node:internal\/test_runner\/|[\\/]node_modules[\\/](jest-(circus|jasmine2|runner|worker)|@jest[\\/](core|reporters)|@vitest[\\/]runner|vitest|birpc|tinypool|mocha|ava|@tapjs)[\\/]/;
@@ -17,6 +19,7 @@ const MAX_HELPER_MS = 1000;
  * @returns `limit` for the time limit of a test or hook, `other` for any other timer of a runner, and else undefined.
  */
 export function runnerTimerKind(delayMs: number): 'limit' | 'other' | undefined {
+  if (delayMs < MIN_LIMIT_MS) return undefined;
   const frames = util.getCallSites(MAX_FRAMES, { sourceMap: false });
   const start = frames.findIndex(({ scriptName }) => NODE_TIMERS.test(scriptName));
   const callers = frames
