@@ -53,6 +53,8 @@ interface SkipOptions {
 const NEVER_MS = 2 ** 31 - 1;
 /** A message between two ends in this thread arrives within this many iterations of the event loop. */
 const QUIET_ITERATIONS = 3;
+/** Node counts whole milliseconds, so it runs timers that are this close in a row. */
+const TOGETHER_MS = 0.9;
 /** How often to look whether other work has ended. */
 const POLL_MS = 2;
 /** A server that works for longer, as in an endless script, needs time to pass. */
@@ -86,6 +88,9 @@ export class SkippingTime {
   private aheadMs = 0;
   /** The real time since which a server works; null if none does. */
   private pausedAtMs: number | null = null;
+  /** Whether other work was under way at the last look, and for how long servers have worked since. */
+  private isOutsideBusy = false;
+  private uncheckedMs = 0;
   /** Counts all callbacks of the event loop. */
   private callbacks = 0;
   /** Their count if only `step` has run since the last step; and for how many steps in a row that was so. */
@@ -139,7 +144,7 @@ export class SkippingTime {
     for (const part of [this.refresh, this.dates]) part.restore();
     this.outside.close();
     for (const { atMs, run, timer } of this.queue.takeUntil(Number.POSITIVE_INFINITY))
-      startTimer(run, atMs - this.elapsedMs(), timer?.hasRef() ?? false);
+      startTimer(run, Math.max(1, atMs - this.elapsedMs()), timer?.hasRef() ?? false);
   }
 
   /** Whether this is the `Date.now` that shows this time. */
@@ -166,8 +171,15 @@ export class SkippingTime {
 
   resume(): void {
     if (this.pausedAtMs === null) return;
-    this.aheadMs = this.elapsedMs() - elapsedNow();
+    const lostMs = Math.min(elapsedNow() - this.pausedAtMs, MAX_PAUSE_MS);
     this.pausedAtMs = null;
+    this.uncheckedMs += lostMs;
+    if (this.uncheckedMs >= 1) {
+      this.uncheckedMs = 0;
+      this.isOutsideBusy = this.outside.isUnderWay(process.getActiveResourcesInfo());
+    }
+    // A child or another service does not stand still, and its work must not seem to take less time than it has.
+    if (!this.isOutsideBusy) this.aheadMs -= lostMs;
   }
 
   /** Call it when there is something new to wait for. */
@@ -186,7 +198,10 @@ export class SkippingTime {
     // Node announces a timer again when it is refreshed after it has run.
     const [mark] = timer._timerArgs ?? [];
     if (timer._idleTimeout === NEVER_MS || mark === BACKGROUND_TIMER) return;
+    const isPaused = this.pausedAtMs !== null;
+    this.pausedAtMs ??= elapsedNow();
     const kind = mark === AWAITED_TIMER ? undefined : runnerTimerKind(timer._idleTimeout);
+    if (!isPaused) this.resume();
     if (kind === undefined) return this.adopt(timer);
     if (kind !== 'limit') return;
     this.limits = [...this.limits.filter(({ _destroyed }) => !_destroyed), timer];
@@ -204,7 +219,7 @@ export class SkippingTime {
     const scope = new AsyncResource('valkey-ts');
     let pending: Pending | undefined;
     const run = (): void => {
-      const task = timer._onTimeout;
+      const { _onTimeout: task, _timerArgs: args } = timer;
       if (timer._destroyed) return;
       if (timer._repeat) restart();
       else {
@@ -213,15 +228,15 @@ export class SkippingTime {
         Object.assign(timer, {
           _idleTimeout: this.isClosed ? delayMs : NEVER_MS,
           _onTimeout: task,
+          _timerArgs: args,
         });
       }
-      scope.runInAsyncScope(task, timer, ...(timer._timerArgs ?? []));
+      scope.runInAsyncScope(task, timer, ...(args ?? []));
     };
     const restart = (): void => {
       if (pending !== undefined) pending.timer = null;
       if (this.isClosed) return void startTimer(run, delayMs, timer.hasRef());
-      // In whole milliseconds, as in Node, so that timers with one delay run in a row.
-      pending = this.queue.add(Math.ceil(this.elapsedMs()) + delayMs, timer, run);
+      pending = this.queue.add(this.elapsedMs() + delayMs, timer, run);
       this.wake();
     };
     timer._idleTimeout = NEVER_MS;
@@ -240,7 +255,7 @@ export class SkippingTime {
     else
       this.cancelStep = startTimer(
         () => this.wake(),
-        Math.min(POLL_MS, dueMs - this.elapsedMs()),
+        Math.max(1, Math.min(POLL_MS, dueMs - this.elapsedMs())),
         false,
       );
   };
@@ -286,8 +301,12 @@ export class SkippingTime {
       !(isExact && this.routines.values().some(({ clock }) => clock.isShared))
     )
       return false;
-    this.aheadMs += Math.max(0, toMs - nowMs);
-    if (toMs === this.queue.firstMs && ++this.jumps > MAX_JUMPS)
+    const isTimer = toMs === this.queue.firstMs;
+    this.aheadMs += Math.max(
+      0,
+      (isTimer ? this.queue.lastUntil(toMs + TOGETHER_MS) : toMs) - nowMs,
+    );
+    if (isTimer && ++this.jumps > MAX_JUMPS)
       this.options.tell(
         `time has jumped ${MAX_JUMPS} times in one test, which may hang. It passes in real time until the next test`,
       );

@@ -37,6 +37,13 @@ export class TimerQueue {
     return pending;
   }
 
+  /** The time of the last timer that is due by `limitMs`. */
+  lastUntil(limitMs: number, at = 0): number {
+    const atMs = this.heap[at]?.atMs ?? Number.POSITIVE_INFINITY;
+    if (atMs > limitMs) return Number.NEGATIVE_INFINITY;
+    return Math.max(atMs, this.lastUntil(limitMs, 2 * at + 1), this.lastUntil(limitMs, 2 * at + 2));
+  }
+
   /** Removes those that are due at this time, and returns them in order. */
   takeUntil(atMs: number): Pending[] {
     const due: Pending[] = [];

@@ -110,6 +110,11 @@ t.test('timers keep their order and their hold on the process, and a busy loop e
     again.refresh();
     await sleep(5);
     assert.equal(order.join(), 'again,first,microtask,second,microtask,immediate,immediate,again');
+    let ticks = 0;
+    const interval = setInterval(() => ticks++, 10);
+    await sleep(10_000);
+    clearInterval(interval);
+    assert.ok(ticks > 900 && ticks <= 1000, ticks);
     for (const end = Date.now() + 30; Date.now() < end; );
     assert.ok(new Date() instanceof Date && new Date(0).constructor === Date && Date().includes(new Date().getFullYear()));
     setTimeout(() => process.exit(3), HOUR).unref();`,
@@ -148,7 +153,7 @@ t.test('with useServer, only its tests skip, and so do the delays of faults', (t
       const tests = useServer({ clock: 'skip' });
       test('test', async () => {
         const [redis, start] = [new Redis(tests.server.url), Date.now()];
-        tests.server.faults.add({ command: 'GET', delayMs: HOUR });
+        tests.server.faults.delay({ command: 'get' }, HOUR);
         await redis.get('a');
         assert.equal(Math.round((Date.now() - start) / 60_000), 60);
         await redis.quit();
