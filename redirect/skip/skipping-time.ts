@@ -55,6 +55,8 @@ const NEVER_MS = 2 ** 31 - 1;
 const QUIET_ITERATIONS = 3;
 /** Node counts whole milliseconds, so it runs timers that are this close in a row. */
 const TOGETHER_MS = 0.9;
+/** A real timer is late, so four waits in a row end after one that is four times as long. Tests rely on that. As a share of the wait. */
+const LATENESS = 0.01;
 /** How often to look whether other work has ended. */
 const POLL_MS = 2;
 /** A server that works for longer, as in an endless script, needs time to pass. */
@@ -302,10 +304,11 @@ export class SkippingTime {
     )
       return false;
     const isTimer = toMs === this.queue.firstMs;
-    this.aheadMs += Math.max(
-      0,
-      (isTimer ? this.queue.lastUntil(toMs + TOGETHER_MS) : toMs) - nowMs,
-    );
+    const lateMs = Math.min(TOGETHER_MS, (toMs - this.lastTimerMs) * LATENESS);
+    const endMs = isTimer
+      ? Math.max(toMs + lateMs, this.queue.lastUntil(toMs + TOGETHER_MS))
+      : toMs;
+    this.aheadMs += Math.max(0, endMs - nowMs);
     if (isTimer && ++this.jumps > MAX_JUMPS)
       this.options.tell(
         `time has jumped ${MAX_JUMPS} times in one test, which may hang. It passes in real time until the next test`,
