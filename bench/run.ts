@@ -31,6 +31,7 @@ import { startUp } from './start-up.js';
 import { suite } from './suite.js';
 import { snapshot, tails } from './tails.js';
 import { threads } from './threads.js';
+import { waitingSuite } from './waiting-suite.js';
 
 const BENCHMARKS = {
   applications,
@@ -58,6 +59,7 @@ const BENCHMARKS = {
   gossip,
   'start-up': startUp,
   suite,
+  'waiting-suite': waitingSuite,
   interfaces,
   'long-pipelines': longPipelines,
   'limited-user': limitedUser,

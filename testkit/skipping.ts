@@ -5,6 +5,7 @@ import { skipping } from '../in-process/start.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
+import { ServerTime } from '../redirect/skip/server-time.js';
 import { startSkipping } from '../redirect/skip/skipping-time.js';
 import type { ProjectFile } from './project/project-file.js';
 
@@ -45,12 +46,12 @@ export function prepareClock<T>(clock: T): T | 'timers' {
   appendEvent(currentRun(), { kind: 'skips' });
   if (isLauncher()) return clock === 'skip' ? 'timers' : clock;
   const mayJump = (): boolean => suiteClock.skips() ?? isEverywhere;
-  const { close, newClock } = startSkipping(globalThis, {
+  const time = startSkipping(globalThis, {
     mayJump,
     open: addressGuard.openClients(),
     tell,
   });
-  skipping.newClock = newClock;
-  testFile.atEnd(close);
+  skipping.newClock = () => new ServerTime(time);
+  testFile.atEnd(() => time.close());
   return clock;
 }

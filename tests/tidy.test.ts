@@ -155,6 +155,7 @@ const LIBRARY: Layer[] = [
     'redirect',
     'intercepting connections, without the engine: the address guard, routing, the request guard, the preload',
   ],
+  ['redirect/skip', 'the clock that skips waits'],
   ['redirect/runners', 'where the tests of each runner begin and end'],
   'redirect/preload.ts',
   'in-process/connection',
@@ -424,6 +425,7 @@ t.test('only these files keep state that lives as long as the process', async (t
     'redirect/runners/jest.ts',
     'redirect/runners/node-test.ts',
     'redirect/runners/vitest.ts',
+    'redirect/skip/skipping-time.ts',
     'runtime/fatal-signals.ts',
     'runtime/heap.ts',
     'scripting/compiler/compiled-chunks.ts',
@@ -441,6 +443,8 @@ t.test('only these files keep state that lives as long as the process', async (t
 
 const CLOCKS = [
   ...['bun-fakes', 'clock', 'timers-clock', 'true-timers'].map((name) => `runtime/${name}.ts`),
+  'redirect/skip/dates.ts',
+  'redirect/skip/skipping-time.ts',
   'testkit/loading/file-end.ts',
 ];
 

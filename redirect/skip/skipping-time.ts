@@ -8,9 +8,9 @@
 import { AsyncResource, createHook } from 'node:async_hooks';
 import type { Socket } from 'node:net';
 import timers from 'node:timers';
+import type { Deadlines } from '../../runtime/clock.js';
 import { nextIteration, queueMicrotask } from '../../runtime/event-loop.js';
 import { isTestDouble } from '../../runtime/test-doubles.js';
-import type { BaseClock } from '../../runtime/timers-clock.js';
 import {
   AWAITED_TIMER,
   BACKGROUND_TIMER,
@@ -21,7 +21,6 @@ import { ReplacedMethod } from '../replaced-method.js';
 import { Dates, type Realm } from './dates.js';
 import { OutsideWork } from './outside-work.js';
 import { runnerTimerKind, waitsForVitest } from './runner-timers.js';
-import { ServerTime } from './server-time.js';
 import { type Pending, TimerQueue } from './timer-queue.js';
 
 /** Node's object. */
@@ -37,7 +36,7 @@ interface Timeout extends NodeJS.Timeout {
 export interface Routine {
   atMs: number;
   /** If that is shared, its servers exchange heartbeats. */
-  readonly clock: ServerTime;
+  readonly clock: { readonly isShared: boolean; readonly deadlines: ReadonlySet<Deadlines> };
   run(): void;
 }
 
@@ -333,12 +332,8 @@ export class SkippingTime {
 /** A thread has one set of timers. In jest, the realm of a test file takes them over from that of the runner. */
 let running: SkippingTime | undefined;
 
-export function startSkipping(
-  realm: object,
-  options: SkipOptions,
-): { close(): void; newClock(): BaseClock } {
+export function startSkipping(realm: object, options: SkipOptions): SkippingTime {
   running?.close();
-  const time = new SkippingTime(realm as Realm, options);
-  running = time;
-  return { close: () => time.close(), newClock: () => new ServerTime(time) };
+  running = new SkippingTime(realm as Realm, options);
+  return running;
 }

@@ -51,9 +51,18 @@ t.test('the README summarizes the published figures', async (t) => {
   const [applications, varied, realistic] = WORKLOADS.map((name) => column(name, 'ratio'));
   const all = [...applications, ...varied, ...realistic];
   const [perKey] = column('memory', 'ratio', ([label]) => label.includes('16-byte keys'));
+  const waiting = column('waiting-suite', 'ratio');
   const rows = [
     ['a test suite under `exec`, with jest, vitest or `node --test`', ...suite('`exec`')],
     ['the same with the preset', ...suite('preset')],
+    [
+      'tests that wait for locks or BullMQ, with the clock `skip`',
+      'their time on Valkey',
+      `${waiting
+        .slice(0, 2)
+        .map((ratio) => ratio.toFixed(0))
+        .join(' and ')}; ${waiting[2].toFixed(2)} without waits`,
+    ],
     [
       `application workloads, mean of ${applications.length}`,
       cpu,
