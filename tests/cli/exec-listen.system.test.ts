@@ -132,7 +132,11 @@ t.test('the file describes a primary with replicas and Sentinels', async (t) => 
     { count: 1, port: port + 1 },
     'a failover',
   );
-  t.strictSame(resultOf(await run(kept)), { ...expected, count: 2, port: port + 1 }, 'its writes and roles are kept');
+  t.strictSame(
+    resultOf(await run(kept)),
+    { ...expected, count: 2, port: port + 1 },
+    'its writes and roles are kept',
+  );
   const lookup = `${IPV6}:${port + 4} SENTINEL GET-MASTER-ADDR-BY-NAME main`;
   t.strictSame(resultOf(await run(exec('--listen', ...PYTHON, lookup))), [`${port}`]);
   t.matchStrict(await run(exec('true')), {
