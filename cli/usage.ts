@@ -38,7 +38,7 @@ Run the project's development servers, which keep their data (see docs/up.md):
   up [-d] [server options] [-- command [argument ...]]
   status        print their addresses, console, data and log
   down [-v]     stop them; -v also deletes their data
-  init [file]   configure up and exec from a Compose file or a GitHub workflow (see docs/init.md)
+  init [file]   configure up and exec from a Compose file or a GitHub workflow (see docs/exec.md)
 
 Send commands to any Valkey or Redis (see docs/cli.md):
   cli [options] [command [argument ...]]
