@@ -2,9 +2,9 @@
  * Keeps what a run adds to the environment from changing a Node process. A variable that is set would beat the program's own
  * `.env` files. And while `NODE_OPTIONS` is set, Node ignores the options in `--env-file` and `node.config.json`.
  */
-import fs from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import util from 'node:util';
+import { parseEnv } from 'node:util';
 import { orElse } from '../runtime/probes.js';
 import { quotedOption } from './node-options.js';
 import { type Routes, routedPort } from './routes.js';
@@ -82,7 +82,7 @@ export function optionsOfFiles(
 }
 
 function flagsIn(path: string): string[] {
-  const { nodeOptions = {} } = JSON.parse(fs.readFileSync(path, 'utf8'));
+  const { nodeOptions = {} } = JSON.parse(readFileSync(path, 'utf8'));
   return Object.entries(nodeOptions).flatMap(([name, given]) =>
     [given]
       .flat()
@@ -98,7 +98,7 @@ function flagsIn(path: string): string[] {
 function variablesOfFiles(args: readonly string[], cwd: string): Env {
   const files = args.map((arg, i) => {
     const match = ENV_FLAG.exec(arg);
-    const read = (path = '') => util.parseEnv(fs.readFileSync(resolve(cwd, path), 'utf8'));
+    const read = (path = '') => parseEnv(readFileSync(resolve(cwd, path), 'utf8'));
     return match && orElse({}, () => read(match[1] ?? args[i + 1]));
   });
   return Object.assign({}, ...files);

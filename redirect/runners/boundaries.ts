@@ -6,7 +6,7 @@
  * works from the preload.
  */
 
-import util from 'node:util';
+import { getCallSites } from 'node:util';
 
 const MAX_FRAMES = 200;
 
@@ -35,7 +35,7 @@ export interface SuiteSteps {
 
 /** The file whose top level is being evaluated. */
 export function loadingFile(): string | undefined {
-  const names = util.getCallSites(MAX_FRAMES).map(({ scriptName }) => scriptName);
+  const names = getCallSites(MAX_FRAMES).map(({ scriptName }) => scriptName);
   const end = names.findIndex((name) => name.startsWith('node:internal/modules'));
   return names.slice(0, end < 0 ? undefined : end).findLast((name) => !name.startsWith('node:'));
 }
