@@ -65,6 +65,8 @@ export function findFileOfPort({ context: { config, disk, log } }: Server, hasNa
   try {
     if (!config.isDefault('dbfilename') || disk.stat(path) === null) return;
   } catch (cause) {
+    // In a closed directory, neither file can be loaded, and later checks say so.
+    if (orElse(undefined, () => disk.stat(join(dir, dbfilename))) === undefined) return;
     throw new StartRefused(
       `Can't tell whether this port has its own file, ${path}: ${systemErrorText(cause)}. To load ${dbfilename} in any case, start with --dir.`,
       { cause },
