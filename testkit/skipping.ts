@@ -48,6 +48,7 @@ export function prepareClock<T>(clock: T): T | 'timers' {
   const mayJump = (): boolean => suiteClock.skips() ?? isEverywhere;
   const time = startSkipping(globalThis, {
     mayJump,
+    haveTestsEnded: () => addressGuard.haveTestsEnded,
     open: addressGuard.openClients(),
     tell,
   });

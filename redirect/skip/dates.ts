@@ -30,8 +30,11 @@ export class Dates {
   /**
    * @param dateMs - Returns the date, in whole ms since 1970.
    * @param aheadMs - Returns how far the clock is ahead of real time.
+   * @param wantsReal - Whether the caller of `new Date()` gets the real date.
    */
-  constructor(realm: Realm, dateMs: () => number, aheadMs: () => number) {
+  constructor(realm: Realm, dateMs: () => number, aheadMs: () => number, wantsReal: () => boolean) {
+    // When it loads, `node:test` keeps the `hrtime` with which it times tests.
+    process.getBuiltinModule('node:test');
     const { Date: RealDate, process: own, Temporal } = realm;
     this.realm = realm;
     this.realDate = RealDate;
@@ -41,7 +44,7 @@ export class Dates {
     this.ownDate = new Proxy(RealDate, {
       apply: () => new RealDate(dateMs()).toString(),
       construct: (_, args, Class) =>
-        Reflect.construct(RealDate, args.length > 0 ? args : [dateMs()], Class),
+        Reflect.construct(RealDate, args.length > 0 || wantsReal() ? args : [dateMs()], Class),
     });
     this.replace(realm, 'Date', this.ownDate);
     this.replace(RealDate, 'now', this.now);

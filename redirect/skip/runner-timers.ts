@@ -1,5 +1,5 @@
 /** Recognizes the timers of a test runner, which stay in real time so that a test that hangs still fails. */
-import util from 'node:util';
+import { getCallSites } from 'node:util';
 
 const MAX_FRAMES = 12;
 /** A stack takes 50 µs, which the many short timers of a polling loop are spared. */
@@ -20,7 +20,7 @@ const MAX_HELPER_MS = 1000;
  */
 export function runnerTimerKind(delayMs: number): 'limit' | 'other' | undefined {
   if (delayMs < MIN_LIMIT_MS) return undefined;
-  const frames = util.getCallSites(MAX_FRAMES, { sourceMap: false });
+  const frames = getCallSites(MAX_FRAMES, { sourceMap: false });
   const start = frames.findIndex(({ scriptName }) => NODE_TIMERS.test(scriptName));
   const callers = frames
     .slice(start)
@@ -34,6 +34,13 @@ export function runnerTimerKind(delayMs: number): 'limit' | 'other' | undefined 
   if (names.includes('runWithTimeout')) return 'limit';
   if (names.some((name) => HELPER.test(name))) return undefined;
   return VITEST.test(file) ? (delayMs > MAX_HELPER_MS ? 'other' : undefined) : 'limit';
+}
+
+/** Whether a runner reads the date, as mocha does for the duration of a run. */
+export function isRunnerReading(): boolean {
+  return getCallSites(MAX_FRAMES, { sourceMap: false }).some(({ scriptName }) =>
+    /[\\/]mocha[\\/].*stats-collector/.test(scriptName),
+  );
 }
 
 interface VitestModule {

@@ -20,7 +20,7 @@ import {
 import { ReplacedMethod } from '../replaced-method.js';
 import { Dates, type Realm } from './dates.js';
 import { OutsideWork } from './outside-work.js';
-import { runnerTimerKind, waitsForVitest } from './runner-timers.js';
+import { isRunnerReading, runnerTimerKind, waitsForVitest } from './runner-timers.js';
 import { type Pending, TimerQueue } from './timer-queue.js';
 
 /** Node's object. */
@@ -43,6 +43,7 @@ export interface Routine {
 interface SkipOptions {
   /** Whether the running test wants jumps. */
   mayJump(): boolean;
+  haveTestsEnded(): boolean;
   /** The sockets that are connected already. */
   readonly open: readonly Socket[];
   tell(text: string): void;
@@ -122,6 +123,7 @@ export class SkippingTime {
       realm,
       read(() => Math.floor(this.dateMs())),
       read(() => this.aheadMs),
+      () => options.haveTestsEnded() && isRunnerReading(),
     );
     this.refresh = new ReplacedMethod(
       Object.getPrototypeOf(sample),

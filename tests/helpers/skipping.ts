@@ -64,5 +64,9 @@ export async function checkSkipping(
   const output = stdout + stderr;
   t.matchStrict(output, summary);
   t.match(output, /time(d )?out.* 700 ?ms/i);
-  t.notMatch(output, /\d{6}(\.\d+)? ?ms|\d{4}(\.\d+)? ?s\b/, 'the durations are real');
+  t.notMatch(
+    output,
+    /(?<![\d.])(\d{6,}(\.\d+)? ?ms|\d{4,}(\.\d+)? ?s\b)/,
+    'the durations are real',
+  );
 }
