@@ -57,6 +57,7 @@ const QUIET_ITERATIONS = 3;
 const TOGETHER_MS = 0.9;
 /** A real timer is late, so four waits in a row end after one that is four times as long. Tests rely on that. As a share of the wait. */
 const LATENESS = 0.01;
+const MAX_LATE_MS = 2;
 /** How often to look whether other work has ended. */
 const POLL_MS = 2;
 /** A server that works for longer, as in an endless script, needs time to pass. */
@@ -239,7 +240,8 @@ export class SkippingTime {
     const restart = (): void => {
       if (pending !== undefined) pending.timer = null;
       if (this.isClosed) return void startTimer(run, delayMs, timer.hasRef());
-      pending = this.queue.add(this.elapsedMs() + delayMs, timer, run);
+      const lateMs = Math.min(MAX_LATE_MS, delayMs * LATENESS);
+      pending = this.queue.add(this.elapsedMs() + delayMs, lateMs, timer, run);
       this.wake();
     };
     timer._idleTimeout = NEVER_MS;
@@ -305,10 +307,7 @@ export class SkippingTime {
     )
       return false;
     const isTimer = toMs === this.queue.firstMs;
-    const lateMs = Math.min(TOGETHER_MS, (toMs - this.lastTimerMs) * LATENESS);
-    const endMs = isTimer
-      ? Math.max(toMs + lateMs, this.queue.lastUntil(toMs + TOGETHER_MS))
-      : toMs;
+    const endMs = isTimer ? this.queue.lastUntil(toMs + TOGETHER_MS) : toMs;
     this.aheadMs += Math.max(0, endMs - nowMs);
     if (isTimer && ++this.jumps > MAX_JUMPS)
       this.options.tell(

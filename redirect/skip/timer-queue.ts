@@ -2,6 +2,8 @@
 
 export interface Pending {
   readonly atMs: number;
+  /** How far a jump to it goes beyond that time. */
+  readonly lateMs: number;
   readonly order: number;
   /** Null once it has been set anew. */
   timer: (NodeJS.Timeout & { readonly _destroyed: boolean }) | null;
@@ -23,13 +25,13 @@ export class TimerQueue {
     return this.heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  add(atMs: number, timer: Pending['timer'], run: () => void): Pending {
+  add(atMs: number, lateMs: number, timer: Pending['timer'], run: () => void): Pending {
     if (this.heap.length >= this.maxSize) {
       this.heap = this.heap.filter(isLive).sort(compare);
       this.maxSize = 2 * this.heap.length + 100;
     }
     const { heap } = this;
-    const pending = { atMs, order: this.count++, timer, run };
+    const pending = { atMs, lateMs, order: this.count++, timer, run };
     let at = heap.length;
     for (; at > 0 && compare(pending, heap[(at - 1) >> 1] as Pending) < 0; at = (at - 1) >> 1)
       heap[at] = heap[(at - 1) >> 1] as Pending;
@@ -37,11 +39,15 @@ export class TimerQueue {
     return pending;
   }
 
-  /** The time of the last timer that is due by `limitMs`. */
+  /** Where a jump ends that reaches all timers due by `limitMs`. */
   lastUntil(limitMs: number, at = 0): number {
-    const atMs = this.heap[at]?.atMs ?? Number.POSITIVE_INFINITY;
-    if (atMs > limitMs) return Number.NEGATIVE_INFINITY;
-    return Math.max(atMs, this.lastUntil(limitMs, 2 * at + 1), this.lastUntil(limitMs, 2 * at + 2));
+    const one = this.heap[at];
+    if (one === undefined || one.atMs > limitMs) return Number.NEGATIVE_INFINITY;
+    return Math.max(
+      one.atMs + one.lateMs,
+      this.lastUntil(limitMs, 2 * at + 1),
+      this.lastUntil(limitMs, 2 * at + 2),
+    );
   }
 
   /** Removes those that are due at this time, and returns them in order. */

@@ -113,10 +113,10 @@ t.test('timers keep their order and their hold on the process, and a busy loop e
     let ticks = 0;
     const interval = setInterval(() => ticks++, 10);
     await sleep(10_000);
-    clearInterval(interval);
     assert.ok(ticks > 900 && ticks <= 1000, ticks);
     const inTurn = (async () => { for (let i = 0; i < 40; i++) await sleep(250); return 'parts'; })();
     assert.equal(await Promise.race([inTurn, sleep(10_020, 'whole')]), 'whole', 'each wait ends a little late, as in real time');
+    clearInterval(interval);
     for (const end = Date.now() + 30; Date.now() < end; );
     assert.ok(new Date() instanceof Date && new Date(0).constructor === Date && Date().includes(new Date().getFullYear()));
     setTimeout(() => process.exit(3), HOUR).unref();`,
