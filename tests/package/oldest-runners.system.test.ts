@@ -32,8 +32,9 @@ for (const [name, pools] of Object.entries(OLDEST_VITEST)) {
 
 t.test('the projects for jest pass with jest 29, in node and jsdom', { skip }, async (t) => {
   const path = lockedProject(t, 'jest-29', tarball);
+  // jest 29 cannot retry a block.
   const projects = IS_FULL_RUN
-    ? ['one-engine', ...readdirSync(CONSUMERS).filter((name) => name.startsWith('jest-'))]
+    ? ['one-engine', ...readdirSync(CONSUMERS).filter((name) => /^jest-(?!retry)/.test(name))]
     : ['jest-hooks', 'jest-realms'];
   for (const project of projects) {
     await t.test(project, async () => {
