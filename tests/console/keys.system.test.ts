@@ -135,7 +135,11 @@ t.test('the tree covers a million keys, and finds a rare prefix', LONG_WITH_BROW
   await page.getByRole('treeitem', { name: 'more keys' }).click();
   await shows(page, '.status, .more', /^Scanned|499,000 more/);
   await scanned(page);
-  await shows(page, '[role=tree]', new RegExp(` 999 ${count(half - 1000)} more keys: show`));
+  await shows(
+    page,
+    '[role=tree]',
+    new RegExp(` 999 (string )?${count(half - 1000)} more keys: show`),
+  );
   await page.getByLabel('Filter keys').fill('rare');
   await shows(page, '.status', /^Scanned|^2 keys/);
   await scanned(page);
