@@ -8,7 +8,7 @@ import { parseEnv } from 'node:util';
 import { orElse } from '../runtime/probes.js';
 import { quotedOption } from './node-options.js';
 import { type Routes, routedPort } from './routes.js';
-import { addressesIn, type Env, isUsualVariable, namesOf } from './variables.js';
+import { addressesIn, type Env, isUsualVariable, namesOf, pickVariables } from './variables.js';
 
 /** The part of `NODE_OPTIONS` that stands for a configuration file. The children of the process must not inherit it. */
 const CONFIG_OPTIONS = 'VALKEY_TS_CONFIG_OPTIONS';
@@ -19,8 +19,7 @@ const ENV_FLAG = /^--env-file(?:-if-exists)?(?:=(.*))?$/s;
 export function additionsTo(given: Env, env: Env): Env {
   const groups = addressesIn(env, () => true).map(namesOf);
   const needed = groups.filter((names) => names.some((name) => name in given)).flat();
-  const isAddition = ([name]: [string, unknown]) => !(name in given || needed.includes(name));
-  return Object.fromEntries(Object.entries(env).filter(isAddition));
+  return pickVariables(env, (name) => !(name in given || needed.includes(name)));
 }
 
 /** Call it at the startup of a process. It may start the process again. @param flag - The option that loads the preload. */

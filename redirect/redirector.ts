@@ -48,7 +48,13 @@ import {
   newStartedDirectory,
   startedAddresses,
 } from './started-servers.js';
-import { addressesIn, type Env, isRestHost, isUsualVariable, VARIABLE_NAME } from './variables.js';
+import {
+  addressesIn,
+  isRestHost,
+  isUsualVariable,
+  pickVariables,
+  VARIABLE_NAME,
+} from './variables.js';
 import { requestServers } from './worker-servers.js';
 
 /** Limits the memory for messages that are printed only once. */
@@ -347,7 +353,7 @@ export class Redirector implements Outside, NativeRouter {
       ports,
       rules: this.rules(),
       variables,
-      added: routes?.run && only(routes.added, isUsualVariable),
+      added: routes?.run && pickVariables(routes.added ?? {}, isUsualVariable),
       testWorker,
       report: routes?.report && { worker: this.tests?.worker },
       ips: replaced.length === 0 ? routes?.ips : undefined,
@@ -356,9 +362,6 @@ export class Redirector implements Outside, NativeRouter {
     };
   }
 }
-
-const only = (env: Env = {}, isWanted: (name: string) => boolean): Env =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
 
 /** The addresses in the variables whose URL matches, by `addressKey`. */
 function keysInVariables(urlPattern: RegExp): string[] {

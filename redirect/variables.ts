@@ -148,6 +148,10 @@ function urlsIn(env: Env, name: string, value: string, isRedis: IsRedis): NamedA
   );
 }
 
+export function pickVariables(env: Env, isWanted: (name: string) => boolean): Env {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
+}
+
 /** The variables that a client reads together with this one. */
 export function namesOf({ name, portName }: NamedAddress): string[] {
   return portName ? [name, portName] : [name];

@@ -13,7 +13,7 @@ import type { ProjectFile } from './project/project-file.js';
 export const suiteClock = { skips: (): boolean | undefined => undefined };
 
 /** Whether the environment or the project file asks for it, for all tests. */
-export function skipsEverywhere(): boolean {
+function skipsEverywhere(): boolean {
   const { servers = [] } = (addressGuard.outside?.project?.file ?? {}) as Partial<ProjectFile>;
   return (
     (servers[0]?.options.clock ?? process.env.VALKEY_TS_CLOCK) === 'skip' ||

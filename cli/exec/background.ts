@@ -29,6 +29,7 @@ import {
 } from '../../testkit/project/development.js';
 import type { ExecArguments } from './arguments.js';
 import { placeData } from './data-places.js';
+import { declaresEdit } from './owners.js';
 import { ownCommand } from './programs.js';
 import type { RunPlan } from './run-plan.js';
 import { checkAddresses } from './sockets.js';
@@ -72,10 +73,9 @@ async function stopUp(directory: string): Promise<void> {
 export async function detach(directory: string, plan: RunPlan, args: ExecArguments): Promise<void> {
   const running = await settledUp(directory);
   if (running !== undefined) {
-    const { moved, removed } = args.declared;
     const difference =
       differenceTo(running, plan, args) ??
-      (moved.length + removed.length > 0 ? 'their data is to move' : undefined);
+      (declaresEdit(args.declared) ? 'their data is to move' : undefined);
     if (running.hasCommand)
       throw new Error(
         'the servers already run, but only as long as a command. End it, or stop them with valkey-ts down',

@@ -18,6 +18,7 @@ import {
   type Assignment,
   assign,
   asUnused,
+  declaresEdit,
   type Holding,
   type Identity,
   labelAmong,
@@ -71,8 +72,7 @@ export function lockPlaces(plan: RunPlan, args: ExecArguments): void {
 export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
   const root = rootOf(plan, args);
   if (root === undefined) {
-    if (args.declared.moved.length + args.declared.removed.length > 0)
-      throw new Error('--moved and --removed need --dir');
+    if (declaresEdit(args.declared)) throw new Error('--moved and --removed need --dir');
     return { servers: plan.servers, notes: [], record() {} };
   }
   const sharing = plan.servers.filter(

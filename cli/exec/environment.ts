@@ -15,7 +15,7 @@ import {
   WORKER_VARIABLES,
 } from '../../redirect/routes.js';
 import { preferWrapper, startedDirectory, writeVariables } from '../../redirect/run-directory.js';
-import { DEFAULT_ADDRESS, isUsualVariable } from '../../redirect/variables.js';
+import { DEFAULT_ADDRESS, isUsualVariable, pickVariables } from '../../redirect/variables.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../runtime/own-files.js';
 import { derivedNames } from '../../testkit/project/file-variables.js';
 import { pointVariables } from '../../testkit/project/point-variables.js';
@@ -74,21 +74,23 @@ export function environmentFor(
       );
     },
   });
-  const only = (isWanted: (name: string) => boolean) =>
-    Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
   const { disputed, values } = variables.ofFiles;
   const [additions, derived] = [additionsTo(process.env, env), derivedNames(variables.files, env)];
-  const added = only(
+  const added = pickVariables(
+    env,
     (name) => name in additions && (isUsualVariable(name) || !derived.includes(name)),
   );
   const ofFiles = {
-    values: only((name) => name in values || (name in added && !isUsualVariable(name))),
+    values: pickVariables(
+      env,
+      (name) => name in values || (name in added && !isUsualVariable(name)),
+    ),
     disputed,
   };
   env[ROUTES_VARIABLE] = JSON.stringify({ ...routes, variables: ofFiles, added });
   writeVariables(
     run,
-    only((name) => name === ROUTES_VARIABLE || isUsualVariable(name)),
+    pickVariables(env, (name) => name === ROUTES_VARIABLE || isUsualVariable(name)),
   );
   const preload = preloadPath(run);
   const flag = preloadFlag(preload, run);

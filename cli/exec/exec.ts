@@ -33,6 +33,7 @@ import { EarlySockets } from './early-sockets.js';
 import { environmentFor, routesOf, type ServedPorts } from './environment.js';
 import { explanationOf } from './explain.js';
 import { Interrupts } from './interrupts.js';
+import { declaresEdit } from './owners.js';
 import { type PlannedServer, planRun, type RunPlan } from './run-plan.js';
 import { RunServers } from './run-servers.js';
 import { checkDisputes } from './run-variables.js';
@@ -180,7 +181,7 @@ async function serve(
 /** Runs the command with the servers of the project's running `up`. @throws {Error} When they are not the wanted ones. */
 function join(running: UpRecord, plan: RunPlan, args: ExecArguments): void {
   const { command, declared, failsOnRejections } = args;
-  const isForStartup = failsOnRejections || declared.moved.length + declared.removed.length > 0;
+  const isForStartup = failsOnRejections || declaresEdit(declared);
   const difference =
     differenceTo(running, plan, args) ??
     (isForStartup ? 'an option applies only at their startup' : undefined);

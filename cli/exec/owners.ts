@@ -27,6 +27,9 @@ export interface Declarations {
   readonly removed: readonly string[];
 }
 
+export const declaresEdit = ({ moved, removed }: Declarations): boolean =>
+  moved.length + removed.length > 0;
+
 const overlap = (one: readonly string[], other: readonly string[]): boolean =>
   one.some((text) => other.includes(text));
 
