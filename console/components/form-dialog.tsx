@@ -48,23 +48,22 @@ function useSubmit(
   values: string[],
   close: () => void,
 ) {
-  const last = useRef<{ change?: Change; values?: string }>({}).current;
+  const last = useRef<{ change?: Change; values?: string; preview?: string }>({}).current;
   const { start, write } = useWrite(({ state }) => {
     if (state === 'done') close();
     if (state !== 'not done' && last.change) onChange(last.change, state === 'done');
   });
-  const submit = (change?: Change) =>
-    start(
-      previewOf(() => change ?? form.plan(values)),
-      async (write) => {
-        last.values = JSON.stringify(values);
-        last.change = change ?? form.plan(values);
-        await apply(last.change, write);
-      },
-    );
+  const submit = (change?: Change) => {
+    const preview = previewOf(() => change ?? form.plan(values));
+    return start(preview, async (write) => {
+      Object.assign(last, { preview, values: JSON.stringify(values) });
+      last.change = change ?? form.plan(values);
+      await apply(last.change, write);
+    });
+  };
   const isSame = last.values === JSON.stringify(values);
   const anyway = isSame && write?.error instanceof Conflict ? write.error.anyway : undefined;
-  return { anyway, submit, write };
+  return { anyway, last, submit, write };
 }
 
 export function FormDialog(props: FormDialogProps) {
@@ -72,9 +71,11 @@ export function FormDialog(props: FormDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const values = useValues(form.inputs);
   const close = () => dialog.current?.close();
-  const { anyway, submit, write } = useSubmit(props, values.bytes, close);
+  const { anyway, last, submit, write } = useSubmit(props, values.bytes, close);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const isUnknown = write?.state === 'unknown';
+  // The dialog shows what it has sent, until the outcome is known.
+  const isLocked = write?.isRunning === true || isUnknown;
   const onSubmit = (event: Event) => {
     event.preventDefault();
     if (!isUnknown) void submit();
@@ -83,21 +84,34 @@ export function FormDialog(props: FormDialogProps) {
     <dialog ref={dialog} onClose={onClose} aria-labelledby="dialog-title">
       <form onSubmit={onSubmit}>
         <h2 id="dialog-title">{form.title}</h2>
-        {children}
+        {children && <fieldset disabled={isLocked}>{children}</fieldset>}
         {form.inputs.map((input) => (
-          <Field key={input.label} input={input} text={values.textOf(input)} onInput={values.set} />
+          <Field
+            key={input.label}
+            input={input}
+            text={values.textOf(input)}
+            isLocked={isLocked}
+            onInput={values.set}
+          />
         ))}
         {form.inputs.some(({ isNumber }) => !isNumber) && (
           <label class="check">
-            <input type="checkbox" checked={values.hasEscapes} onChange={values.toggleEscapes} />
+            <input
+              type="checkbox"
+              checked={values.hasEscapes}
+              disabled={isLocked}
+              onChange={values.toggleEscapes}
+            />
             <span>
               Read <code>\xNN</code> as a byte, and <code>\\</code> as a backslash
             </span>
           </label>
         )}
         <div class="preview">
-          <span class="muted">Will run</span>
-          <pre>{previewOf(() => form.plan(values.bytes))}</pre>
+          <span class="muted">
+            {write?.state === 'sent' || isUnknown ? 'Was sent' : 'Will run'}
+          </span>
+          <pre>{isLocked ? last.preview : previewOf(() => form.plan(values.bytes))}</pre>
         </div>
         <WriteStatus write={write} />
         <div class="tools">
@@ -105,14 +119,14 @@ export function FormDialog(props: FormDialogProps) {
             {write?.state === 'sent' || isUnknown ? 'Close' : 'Cancel'}
           </button>
           {(anyway || isUnknown) && (
-            <button type="button" onClick={() => submit(anyway?.change)}>
+            <button type="button" onClick={() => submit(anyway?.change ?? last.change)}>
               {anyway?.action ?? 'Send again'}
             </button>
           )}
           <button
             type="submit"
             class={form.isDestructive ? 'danger' : 'primary'}
-            aria-disabled={write?.isRunning || isUnknown}
+            aria-disabled={isLocked}
           >
             {form.action}
           </button>
@@ -144,12 +158,14 @@ function useValues(inputs: readonly FormInput[]) {
 function Field(props: {
   input: FormInput;
   text: string;
+  isLocked: boolean;
   onInput(label: string, text: string): void;
 }) {
   const { input, text } = props;
   const common = {
     id: `input-${input.label.replaceAll(' ', '-')}`,
     value: text,
+    readOnly: props.isLocked,
     spellcheck: false,
     autocomplete: 'off',
     onInput: ({ currentTarget }: Event) =>

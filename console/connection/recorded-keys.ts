@@ -25,7 +25,7 @@ export class RecordedKeys implements KeySource {
     const { droppedKeys, keys } = this.report;
     const sizes = new Map([[0, 0]]);
     for (const { db } of keys) sizes.set(db, (sizes.get(db) ?? 0) + 1);
-    const gap = `The report had no room for ${counted(droppedKeys, 'more key')}.`;
+    const gap = `The report had no room or time for ${counted(droppedKeys, 'more key')}.`;
     return { sizes, gap: droppedKeys > 0 ? gap : '', scan: (query) => this.scan(query) };
   }
 

@@ -44,7 +44,7 @@ type Precondition = { readonly conflict: Conflict } & (
 /** @throws {Error} When it is rejected, or conflicts with another client's change. */
 export function* applyChange(change: Change, write: Write): Reading<void> {
   const { conflict, guard, requests } = change;
-  if (requests.length === 0) return;
+  if (requests.length === 0 && guard === undefined) return;
   const all = yield* guard === undefined ? write.send(requests) : guarded(change, guard, write);
   const replies = all.slice(0, requests.length);
   const failure = replies.find((reply) => reply instanceof ReplyError);

@@ -10,6 +10,7 @@ import {
   CUCKOO_TYPE,
   isUnchanged,
   JSON_TYPE,
+  type KeyFacts,
   type Row,
   SERIES_TYPE,
   type Shown,
@@ -266,14 +267,34 @@ export function renameKey(key: string, name: string): Change {
 }
 
 /**
- * @param seconds - Empty for no time to live.
- * @param expiresAtMs - What PEXPIRETIME must still be.
+ * @param seconds - Empty for no time to live; null to leave it as it is.
+ * @param facts - What the key must still be.
  * @throws {Error} Unless it is above 0, which would delete the key.
  */
-export function expireKey(key: string, seconds: string, expiresAtMs: number): Change {
+export function expireKey(
+  key: string,
+  seconds: string | null,
+  { expiresAtMs, type }: Pick<KeyFacts, 'expiresAtMs' | 'type'>,
+): Change {
+  const gone = 'The key has expired or was deleted, so nothing was saved.';
+  if (type === 'none') throw new Conflict(gone);
+  if (seconds === null) return guarded({ key, requests: [] }, ['TYPE', key], type, gone);
   const ms = Math.round(Number(seconds) * 1000);
   const isLasting = seconds.trim() === '';
   if (!isLasting && !(ms > 0)) throw new Error('Give a number of seconds above 0, or nothing.');
-  const change = isLasting ? one(key, 'PERSIST', key) : one(key, 'PEXPIRE', key, ms);
-  return guarded(change, ['PEXPIRETIME', key], `${expiresAtMs}`);
+  const plain = isLasting
+    ? one(key, 'PERSIST', key)
+    : { ...one(key, 'PEXPIRE', key, ms), conflict: gone };
+  const renewed = new Conflict(
+    'Somebody else has changed the expiry meanwhile, so nothing was saved.',
+    {
+      action: 'Save anyway',
+      change: guarded(plain, ['TYPE', key], type, gone),
+    },
+  );
+  const checks: ExpectedReply[] = [
+    [['TYPE', key], type],
+    [['PEXPIRETIME', key], `${expiresAtMs ?? -1}`, renewed],
+  ];
+  return { ...plain, guard: { checks, conflict: new Conflict(gone) } };
 }

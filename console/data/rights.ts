@@ -43,7 +43,7 @@ export function changesOfKey(
     add: kind && addElement(key, type, inputsOf(kind)),
     edit: kind?.edit?.(key, ROW, '1'),
     remove: kind?.remove?.(key, ROW),
-    expire: expireKey(key, '1', -1),
+    expire: expireKey(key, '1', { type, expiresAtMs: -1 }),
     rename: renameKey(key, key),
     delete: deleteKey(key, {} as Shown),
     unlink: deleteKey(key),

@@ -12,6 +12,10 @@ interface Served {
 }
 
 export interface Report {
+  /** The process of its run, and a hash of the machine's name. Only a report in `VALKEY_TS_REPORT` has it. */
+  readonly writer?: string;
+  /** By the real clock, in ms since 1970. */
+  readonly writtenMs: number;
   /** Text, such as the name of the test. */
   readonly title: string;
   /** Text: why the test failed. Null for a report that was asked for without a failure. */
@@ -26,8 +30,14 @@ export interface Report {
   readonly endMs: number;
   /** Whether time passed only when the test moved the clock. */
   readonly isClockManual: boolean;
+  /** Whether it covers one test, whose start and failure are known. */
+  readonly isOfTest: boolean;
+  /** The last read of each key, the latest first. */
+  readonly reads: readonly KeyRead[];
+  /** Some of the keys that were written during the timeline. */
+  readonly written: readonly KeyName[];
   readonly keys: readonly RecordedKey[];
-  /** Keys for which there was no room. */
+  /** Keys for which there was no room or time. */
   readonly droppedKeys: number;
 }
 
@@ -46,7 +56,47 @@ export interface ErrorGroup {
 
 interface Origin {
   /** Which server or cluster, if the report has several with separate keyspaces. */
-  readonly server?: string;
+  readonly server?: string | undefined;
+}
+
+export interface KeyName extends Origin {
+  readonly db: number;
+  readonly name: string;
+}
+
+/** A command that has run, without its reply. */
+export interface Deed extends Pick<CommandEvent, 'client' | 'words' | 'cutBytes'> {
+  readonly within: '' | 'script' | 'transaction';
+}
+
+/** A command has used a key without simply overwriting it. This is the state of the key just before. */
+export interface KeyRead extends KeyName, Pick<KeyFacts, 'type' | 'ttlMs'> {
+  readonly deed: Deed;
+  /** For a missing key, the databases that had one of that name. */
+  readonly otherDbs: readonly number[];
+  /** Whether no command has written it since the recording began. */
+  readonly isUnwritten: boolean;
+  /** What has led to that state, in order. It includes the last write, if that is known. */
+  readonly earlier: readonly KeyStep[];
+  /** The next write, and the first one after the failure. */
+  readonly later: readonly KeyStep[];
+}
+
+export interface KeyStep {
+  /** The last three concern its whole database. `evicted` includes the keys of a slot that has moved. */
+  readonly kind:
+    | ('written' | 'retimed' | 'deleted' | 'expired' | 'fieldsExpired' | 'evicted')
+    | ('emptied' | 'swapped' | 'restarted');
+  /** Null if no client's command has done it. */
+  readonly deed: Deed | null;
+  /** From the read, by the server's clock. */
+  readonly offsetMs: number;
+  /** The TTL that it has set; -1 if it has removed one. */
+  readonly ttlMs?: number;
+  readonly isBeforeTest?: true;
+  /** In real time. */
+  readonly afterFailureMs?: number;
+  readonly isAfterTest?: true;
 }
 
 interface Moment extends Origin {
@@ -74,6 +124,8 @@ export interface CommandEvent extends Moment {
   readonly fault: string;
   /** Whether it has changed data, or is a write that a transaction has queued. */
   readonly hasWritten: boolean;
+  /** One of its keys did not exist, and it has changed nothing. */
+  readonly hasMissed?: true;
   /** The request was blocked or held back. If it has got a reply, that is a later event, with `waitedMs`. */
   readonly isWaiting?: true;
   readonly waitedMs?: number;
@@ -103,8 +155,6 @@ export interface NoteEvent extends Moment {
 
 export type ReportEvent = CommandEvent | MessageEvent | NoteEvent;
 
-export interface RecordedKey extends KeyFacts, Origin {
-  readonly db: number;
-  readonly name: string;
+export interface RecordedKey extends KeyFacts, KeyName {
   readonly value: Value;
 }

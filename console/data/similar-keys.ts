@@ -1,66 +1,57 @@
-/** Judges whether one key may be a mistake for another, and finds where keys differ. Keys are byte strings. */
+/** Finds the keys that resemble another, and where keys differ. Keys are byte strings. */
 
-const SEPARATORS = /[:._/|{} -]+/;
-/** What a missing value turns into. */
-const NO_VALUE = /^(undefined|null|nan|none|nil|\[object(promise|object)\]|)$/;
-const MAX_TYPOS = 2;
-const MAX_WORD_BYTES = 64;
+const MAX_NEAREST = 3;
+/** The share of the pairs of neighboring bytes that two names must have in common. */
+const MIN_LIKENESS = 0.4;
+/** Relative to the nearest name. */
+const MAX_DISTANCE_RATIO = 2;
+const MAX_COMPARED_BYTES = 256;
 
-export const LIKENESS = { none: 0, loose: 1, close: 2 } as const;
-export type Likeness = (typeof LIKENESS)[keyof typeof LIKENESS];
+/** Compares pairs of bytes, so that case and the order of parts matter little. */
+export class NearestNames {
+  private readonly names: readonly (readonly [name: string, pairs: Uint16Array])[];
 
-export const partsOfKey = (key: string): string[] =>
-  key.toLowerCase().replaceAll('[object ', '[object').split(SEPARATORS);
+  constructor(names: readonly string[]) {
+    this.names = [...new Set(names)].map((name) => [name, sortedPairs(name)]);
+  }
 
-/**
- * `close`: they differ by case, separators, order, a prefix, a typo or a missing value. `loose`: by one part, as the keys
- * of two users or queues do.
- */
-export function likenessOf(a: readonly string[], b: readonly string[]): Likeness {
-  const { end, start } = sharedEnds(a, b);
-  const [ownA, ownB] = [a.slice(start, a.length - end), b.slice(start, b.length - end)];
-  const [x, y] = [ownA.join(''), ownB.join('')];
-  if (ownA.length === 0 || ownB.length === 0)
-    return end > 0 || x === y ? LIKENESS.close : LIKENESS.loose;
-  if (x === y && !/\d/.test(x)) return LIKENESS.close;
-  if (ownA.length > 1 && ownA.toSorted().join() === ownB.toSorted().join()) return LIKENESS.close;
-  const hasContext = start + end > 0;
-  if (hasContext && (NO_VALUE.test(x) || NO_VALUE.test(y))) return LIKENESS.close;
-  const areIds = /\d/.test(x) && /\d/.test(y);
-  if (!areIds && isTypo(x, y)) return LIKENESS.close;
-  const isOnePart = Math.min(ownA.length, ownB.length) === 1 && ownA.length + ownB.length <= 3;
-  return hasContext && isOnePart && (end > 0 || areIds) ? LIKENESS.loose : LIKENESS.none;
+  /** The nearest first, without `name` itself. */
+  to(name: string): string[] {
+    const own = sortedPairs(name);
+    const near = this.names
+      .map(([other, pairs]) => ({ other, distance: 1 - likenessOf(own, pairs) }))
+      .filter(({ distance, other }) => other !== name && distance <= 1 - MIN_LIKENESS)
+      .sort((a, b) => a.distance - b.distance)
+      .slice(0, MAX_NEAREST);
+    const limit = MAX_DISTANCE_RATIO * (near[0]?.distance ?? 0);
+    return near.filter(({ distance }) => distance <= limit).map(({ other }) => other);
+  }
 }
 
-/** How many elements two lists or texts share at their start, and then at their end. */
-export function sharedEnds(
-  a: ArrayLike<string>,
-  b: ArrayLike<string>,
-): { start: number; end: number } {
+function sortedPairs(name: string): Uint16Array {
+  const text = `:${name.slice(-MAX_COMPARED_BYTES).toLowerCase()}:`;
+  const pairAt = (_: unknown, i: number) => (text.charCodeAt(i) << 8) | text.charCodeAt(i + 1);
+  return Uint16Array.from({ length: text.length - 1 }, pairAt).sort();
+}
+
+function likenessOf(a: Uint16Array, b: Uint16Array): number {
+  let shared = 0;
+  for (let i = 0, j = 0; i < a.length && j < b.length;) {
+    const difference = (a[i] as number) - (b[j] as number);
+    if (difference === 0) shared++;
+    if (difference <= 0) i++;
+    if (difference >= 0) j++;
+  }
+  return (2 * shared) / (a.length + b.length);
+}
+
+/** How many bytes two texts share at their start, and then at their end. */
+export function sharedEnds(a: string, b: string): { start: number; end: number } {
   const most = Math.min(a.length, b.length);
   let [start, end] = [0, 0];
   while (start < most && a[start] === b[start]) start++;
   while (start + end < most && a[a.length - 1 - end] === b[b.length - 1 - end]) end++;
   return { start, end };
-}
-
-/** An abbreviation counts too. */
-function isTypo(a: string, b: string): boolean {
-  const shorter = Math.min(a.length, b.length);
-  if (shorter < 3 || Math.max(a.length, b.length) > MAX_WORD_BYTES) return false;
-  if (a.startsWith(b) || b.startsWith(a)) return true;
-  return isWithinEdits(a, b, shorter < 6 ? 1 : MAX_TYPOS);
-}
-
-/** An edit inserts, deletes or replaces a character, or swaps two. */
-function isWithinEdits(a: string, b: string, edits: number): boolean {
-  if (a === b) return true;
-  if (edits === 0 || Math.abs(a.length - b.length) > edits) return false;
-  const { start } = sharedEnds(a, b);
-  const rest = (i: number, j: number) =>
-    isWithinEdits(a.slice(start + i), b.slice(start + j), edits - 1);
-  const isSwap = a[start] === b[start + 1] && a[start + 1] === b[start];
-  return rest(1, 1) || rest(1, 0) || rest(0, 1) || (isSwap && rest(2, 2));
 }
 
 /** A shorter key is shown whole. */
@@ -80,6 +71,10 @@ export class KeyShortener {
     const sorted = [...new Set(keys)].sort();
     this.indexes = new Map(sorted.map((key, i) => [key, i]));
     this.shared = sorted.map((key, i) => sharedEnds(key, sorted[i - 1] ?? '').start);
+  }
+
+  has(key: string): boolean {
+    return this.indexes.has(key);
   }
 
   /** Any other text is returned as it is. */

@@ -25,7 +25,9 @@ import { useTerminal } from './use-terminal.js';
 export function Console({ origins, store }: { origins: readonly string[]; store: TabStore }) {
   const [state, setState] = useState<{ session?: Session; error?: Error | undefined } | null>(null);
   const redraw = useRedraw();
-  const tray = useMemo(() => new Tray(redraw), []);
+  // Its notices have the data of one login.
+  const [tray, setTray] = useState(() => new Tray(redraw));
+  const onLogin = () => setTray(new Tray(redraw));
   const signIn = (login: ConsoleLogin | null) =>
     Session.open(origins, login).then(
       (session) => {
@@ -43,12 +45,19 @@ export function Console({ origins, store }: { origins: readonly string[]; store:
   if (state === null) return <TopBar />;
   const signOut = (error?: Error) => {
     store.replace({});
+    onLogin();
     setState({ error });
   };
   return (
     <TrayContext.Provider value={tray}>
       {state.session ? (
-        <Pages session={state.session} store={store} writes={tray.endings} onSignOut={signOut} />
+        <Pages
+          session={state.session}
+          store={store}
+          writes={tray.endings}
+          onLogin={onLogin}
+          onSignOut={signOut}
+        />
       ) : (
         <SignIn error={state.error} onSubmit={signIn} />
       )}
@@ -71,16 +80,19 @@ interface PagesProps {
   readonly store: TabStore;
   /** Counts the writes that have ended after their dialog. */
   readonly writes: number;
+  /** The command line has changed the user. */
+  readonly onLogin: () => void;
   readonly onSignOut: (error?: Error) => void;
 }
 
-function Pages({ onSignOut, session, store, writes }: PagesProps) {
+function Pages({ onLogin, onSignOut, session, store, writes }: PagesProps) {
   const [wanted, ...route] = useRoute();
   const [logins, setLogins] = useState(0);
   const { revision: commands, terminal } = useTerminal(session, store, (login) => {
     store.update({ login });
     session.switchTo(login);
     setLogins((old) => old + 1);
+    onLogin();
   });
   const revision = commands + writes;
   const { db, node } = terminal;
@@ -96,6 +108,11 @@ function Pages({ onSignOut, session, store, writes }: PagesProps) {
   useEffect(() => {
     document.title = `${PAGES[page as keyof typeof PAGES]} · ${location.host} · valkey-ts`;
   }, [page]);
+  const leave = () => {
+    // The rest of the address may have a key or a query.
+    location.replace(linkTo(page));
+    onSignOut();
+  };
   const showNode = (other: ServerNode) => {
     setNode(other);
     location.hash = linkTo('overview');
@@ -105,12 +122,7 @@ function Pages({ onSignOut, session, store, writes }: PagesProps) {
       <TopBar tabs={<Tabs label="Pages" tabs={tabs} current={page} />}>
         <NodeChoice session={session} node={node} onChange={setNode} />
         <State node={node} error={error} />
-        <button
-          type="button"
-          class="quiet user"
-          title="Sign in as another user"
-          onClick={() => onSignOut()}
-        >
+        <button type="button" class="quiet user" title="Sign in as another user" onClick={leave}>
           <Icon name="user" />
           <span>{textOf(session.user)}</span>
         </button>

@@ -195,7 +195,7 @@ for (const [type, inputs, edited, interference] of EDITS) {
     };
     await run(applyChange(createKey('k', kind, inputs)));
     await t.rejects(run(applyChange(createKey('k', kind, inputs))), /That key exists/);
-    await run(applyChange(expireKey('k', '60', -1)));
+    await run(applyChange(expireKey('k', '60', { type, expiresAtMs: -1 })));
     await run(applyChange(kind.edit('k', await row(), edited)));
     const seen = await row();
     t.equal(seen.cells[kind.editedCell ?? 0], edited);
@@ -415,7 +415,7 @@ t.test('special edits', async (t) => {
       t.equal(write.state, state, `a write that fails after ${some.length - 1} requests, ${rule}`);
     }
   }
-  t.throws(() => expireKey('l', '0', -1), /above 0/);
+  t.throws(() => expireKey('l', '0', { type: 'string', expiresAtMs: -1 }), /above 0/);
 
   const names = readCommandNames(await ask(['COMMAND', 'LIST']));
   t.equal(lookUp(names, ' client  kill id').named, 'CLIENT KILL');

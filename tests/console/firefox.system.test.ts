@@ -7,6 +7,9 @@ import { openFirefox, WITH_FIREFOX } from '../helpers/firefox.js';
 import { startServer } from '../helpers/library.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { stockIndex, stockShop } from '../helpers/shop.js';
+import { untilReply } from '../helpers/until.js';
+
+const ESCAPE = '\uE00C';
 
 t.test('each page works', WITH_FIREFOX, async (t) => {
   const options = { modules: ['json', 'bloom', 'search'], config: { requirepass: 'secret' } };
@@ -39,7 +42,23 @@ t.test('each page works', WITH_FIREFOX, async (t) => {
   await type('[aria-label=Command]', 'hget user:7 name\n');
   await shows('[role=log]', /"Grace"$/);
 
-  await open(pathToFileURL(server.report(join(temporaryFolder(t), 'report.html'))).href);
-  await shows('.events', /SET packed/);
+  await call('EVAL', "for i = 1, 600 do redis.call('SET', 'tmp:' .. i, 1) end", 0);
+  await click('[aria-label="Delete by pattern"]');
+  await type('#pattern', 'tmp:*\n');
+  await call('CLIENT', 'PAUSE', 600_000, 'WRITE');
+  await click('dialog .danger');
+  await untilReply(() => call('INFO'), /blocked_clients:1/);
+  await type('#pattern', ESCAPE);
+  await shows('dialog', /Stopping/);
+  await call('CLIENT', 'UNPAUSE');
+  await shows('dialog', /Stopped. Deleted 500 of 600 keys/);
+
+  await call('GET', 'paked');
+  const report = server.report(join(temporaryFolder(t), 'report.html'), { error: 'wrong' });
+  await open(pathToFileURL(report).href);
+  await shows('.events', /GET paked/);
+  await shows('.findings', /paked did not exist.* packed/);
+  await click('.findings button');
+  await shows('.events', /^[^A-Z]*GET paked/);
   t.strictSame(problems, []);
 });

@@ -23,7 +23,7 @@ const EXAMPLES = 5;
 
 export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const hasDeleted = useRef(false);
+  const user = useRef({ hasDeleted: false, hasSeen: false }).current;
   const redraw = useRedraw(50);
   const [text, setText] = useState(pattern);
   const [deletion, setDeletion] = useState<Deletion | null>(null);
@@ -31,7 +31,9 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
   useEffect(() => () => deletion?.stop(), [deletion]);
   useHandOver(() => {
     deletion?.stop();
-    if (deletion?.state !== 'deleting') return undefined;
+    // Only the button shows that the user has seen the result: a second Escape may follow the first immediately.
+    if (deletion?.state !== 'deleting' && (deletion?.state !== 'ended' || user.hasSeen))
+      return undefined;
     return { title: `Delete ${text}`, ended: deletion.ended, outcome: () => outcomeOf(deletion) };
   });
   const state = deletion?.state;
@@ -45,24 +47,28 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
     void next.count();
   };
   const onDelete = () => {
-    hasDeleted.current = true;
+    user.hasDeleted = true;
     if (deletion?.state === 'counted') deletion.delete();
   };
   // Escape stops a deletion, and leaves its result on the screen.
   const onCancel = (event: Event) => {
-    if (deletion?.state !== 'deleting') return;
+    if (deletion?.state !== 'deleting' || deletion.isStopped) return;
     event.preventDefault();
     deletion.stop();
   };
-  const onInput = ({ currentTarget }: Event) => {
-    setText((currentTarget as HTMLInputElement).value);
+  const close = () => {
+    user.hasSeen = true;
+    dialog.current?.close();
+  };
+  const onInput = (typed: string) => {
+    setText(typed);
     setDeletion(null);
   };
   return (
     <dialog
       ref={dialog}
       onCancel={onCancel}
-      onClose={() => onClose(hasDeleted.current)}
+      onClose={() => onClose(user.hasDeleted)}
       aria-labelledby="dialog-title"
     >
       <form onSubmit={onSubmit}>
@@ -71,19 +77,7 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
           Keys of {type === '' ? 'all types' : `the type ${KINDS.get(type)?.label}`} in db{db}
           {deletion?.place && `, on ${deletion.place}`}. They are counted first.
         </p>
-        <div class="field">
-          <label for="pattern">Pattern</label>
-          <input
-            id="pattern"
-            type="text"
-            placeholder="session:*"
-            value={text}
-            readOnly={state === 'deleting'}
-            spellcheck={false}
-            autocomplete="off"
-            onInput={onInput}
-          />
-        </div>
+        <PatternField text={text} isLocked={state === 'deleting'} onInput={onInput} />
         {deletion && <Progress deletion={deletion} />}
         <Gap text={deletion?.gap} />
         <Problem error={deletion?.error} />
@@ -94,7 +88,7 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
             </button>
           ) : (
             <>
-              <button type="button" onClick={() => dialog.current?.close()}>
+              <button type="button" onClick={close}>
                 Close
               </button>
               {state === 'counted' && deletion !== null && deletion.found.size > 0 && (
@@ -111,6 +105,24 @@ export function DeleteKeys({ db, live, onClose, pattern, type }: DeleteKeysProps
         </div>
       </form>
     </dialog>
+  );
+}
+
+function PatternField(props: { text: string; isLocked: boolean; onInput(text: string): void }) {
+  return (
+    <div class="field">
+      <label for="pattern">Pattern</label>
+      <input
+        id="pattern"
+        type="text"
+        placeholder="session:*"
+        value={props.text}
+        readOnly={props.isLocked}
+        spellcheck={false}
+        autocomplete="off"
+        onInput={({ currentTarget }) => props.onInput(currentTarget.value)}
+      />
+    </div>
   );
 }
 

@@ -44,15 +44,15 @@ export const renameForm = (key: string): Form => ({
   plan: ([name = '']) => renameKey(key, name),
 });
 
-export function expiryForm(key: string, { expiresAtMs, ttlMs }: KeyFacts): Form {
+export function expiryForm(key: string, facts: KeyFacts): Form {
+  const { ttlMs } = facts;
   const value = ttlMs < 0 ? '' : `${Math.ceil(ttlMs / 1000)}`;
   return {
     title: 'Time to live',
     inputs: [{ label: 'Seconds, or empty for no expiry', value, isNumber: true }],
     action: 'Save',
     // Time has passed since `value` was read, so writing it back would extend the key's life.
-    plan: ([seconds = '']) =>
-      seconds.trim() === value ? { key, requests: [] } : expireKey(key, seconds, expiresAtMs ?? -1),
+    plan: ([seconds = '']) => expireKey(key, seconds.trim() === value ? null : seconds, facts),
   };
 }
 

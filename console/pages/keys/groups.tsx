@@ -1,9 +1,9 @@
 /** The consumer groups of a stream, and the consumers and pending entries of one of them. */
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { Bytes, Problem, Table } from '../../components/basics.js';
 import { useLoad } from '../../components/hooks.js';
 import type { LiveSource } from '../../connection/key-source.js';
-import { count, duration } from '../../data/format.js';
+import { count, counted, duration } from '../../data/format.js';
 import { dateOfId, type GroupInfo, readGroup, readGroups } from '../../data/streams.js';
 
 interface GroupsProps {
@@ -17,6 +17,23 @@ interface GroupsProps {
 
 const POLL_MS = 3000;
 const FIRST_PENDING = 10;
+/** The oldest pending entry must fit on the first screen. */
+const FIRST_GROUPS = 5;
+const FIRST_CONSUMERS = 10;
+
+/** Returns the first items, and a button for all. */
+function useFirst<Item>(items: readonly Item[], first: number, unit: string) {
+  const [isAll, setAll] = useState(false);
+  const isCut = !isAll && items.length > first;
+  const button = isCut && (
+    <div class="value-tools">
+      <button type="button" onClick={() => setAll(true)}>
+        Show all {counted(items.length, unit)}
+      </button>
+    </div>
+  );
+  return [isCut ? items.slice(0, first) : items, button] as const;
+}
 
 export function Groups(props: GroupsProps) {
   const { db, live, name, revision } = props;
@@ -24,6 +41,7 @@ export function Groups(props: GroupsProps) {
   const { value: groups = [], ...status } = useLoad(read, [], POLL_MS, [revision]);
   const [chosen, choose] = useState<string | null>(null);
   const group = groups.find((one) => one.name === chosen) ?? groups[0];
+  const [firstGroups, moreGroups] = useFirst(groups, FIRST_GROUPS, 'group');
   return (
     <>
       <Problem {...status} />
@@ -34,7 +52,7 @@ export function Groups(props: GroupsProps) {
             label="Consumer groups"
             columns={['Group', '>Consumers', '>Pending', '>Lag', '~Last delivered']}
           >
-            {groups.map((one) => (
+            {firstGroups.map((one) => (
               <tr key={one.name}>
                 <NameCell
                   name={one.name}
@@ -48,6 +66,7 @@ export function Groups(props: GroupsProps) {
               </tr>
             ))}
           </Table>
+          {moreGroups}
           <GroupView key={group.name} {...props} group={group} />
           <h3>Entries, newest first</h3>
         </>
@@ -71,36 +90,20 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
   const [limit, setLimit] = useState(FIRST_PENDING);
   const read = () => live.run(db, name, () => readGroup(name, group.name, limit, chosen));
   const { value, ...status } = useLoad(read, [], POLL_MS, [revision, limit, chosen]);
+  const busiest = value?.consumers.toSorted((a, b) => b.pending - a.pending) ?? [];
+  const [firstConsumers, moreConsumers] = useFirst(busiest, FIRST_CONSUMERS, 'consumer');
+  const top = useRef<HTMLElement>(null);
+  const choose = (one: string | null) => {
+    setConsumer(one);
+    top.current?.scrollIntoView({ block: 'nearest' });
+  };
   if (value === undefined) return <Problem {...status} />;
   const { consumer, consumers, pending } = value;
   const all = consumers.find((one) => one.name === consumer)?.pending ?? group.pending;
   return (
     <>
       <Problem {...status} />
-      <h3>
-        {consumers.length > 0 ? 'Consumers' : 'No consumers'} of <Bytes of={group.name} />
-      </h3>
-      {consumers.length > 0 && (
-        <Table
-          label="Consumers"
-          columns={['Consumer', '>Pending', '>Idle', '~>Since last delivery']}
-        >
-          {consumers.map((one) => (
-            <tr key={one.name}>
-              <NameCell
-                name={one.name}
-                isChosen={one.name === consumer}
-                onClick={() => setConsumer(one.name === consumer ? null : one.name)}
-              />
-              <td class="number">{count(one.pending)}</td>
-              <td class="number">{duration(one.idleMs)}</td>
-              <td class="number minor">
-                {one.inactiveMs < 0 ? 'never' : duration(one.inactiveMs)}
-              </td>
-            </tr>
-          ))}
-        </Table>
-      )}
+      <span ref={top} />
       {pending.length === 0 && consumer !== null && (
         <h3>
           No pending entries of <Bytes of={consumer} />
@@ -138,6 +141,31 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
           </span>
         </div>
       )}
+      <h3>
+        {consumers.length > 0 ? 'Consumers' : 'No consumers'} of <Bytes of={group.name} />
+      </h3>
+      {consumers.length > 0 && (
+        <Table
+          label="Consumers"
+          columns={['Consumer', '>Pending', '>Idle', '~>Since last delivery']}
+        >
+          {firstConsumers.map((one) => (
+            <tr key={one.name}>
+              <NameCell
+                name={one.name}
+                isChosen={one.name === consumer}
+                onClick={() => choose(one.name === consumer ? null : one.name)}
+              />
+              <td class="number">{count(one.pending)}</td>
+              <td class="number">{duration(one.idleMs)}</td>
+              <td class="number minor">
+                {one.inactiveMs < 0 ? 'never' : duration(one.inactiveMs)}
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      {moreConsumers}
     </>
   );
 }

@@ -1,5 +1,5 @@
 /** One key: its facts, its value, and what can be done to it. */
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { Bytes, Empty, Gap, Problem, TypeTag } from '../../components/basics.js';
 import { LongBytes, WorkButton } from '../../components/content.js';
 import { FilterInput } from '../../components/filter-input.js';
@@ -105,7 +105,7 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
       {live && type === 'stream' && value && value.notes.length > 0 && (
         <Groups live={live} db={db} name={name} revision={value} />
       )}
-      {live && kind && <ElementFilter kind={kind} loaded={key} />}
+      {live && kind && <ElementFilter key={type} kind={kind} loaded={key} />}
       {value && kind && <ValueView {...{ kind, name, rights, type, value, whole }} ask={setForm} />}
       {value && value.next !== null && (
         <div class="value-tools">
@@ -135,6 +135,7 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
 
 function ElementFilter({ kind, loaded }: { kind: KeyKind; loaded: ReturnType<typeof useKey> }) {
   const { filter, setFilter, value } = loaded;
+  useEffect(() => () => setFilter(ALL), []);
   if (!kind.isFiltered && !kind.hasLookup) return null;
   const label = kind.hasLookup ? 'Look up an item' : `Filter ${kind.unit}s`;
   return (

@@ -18,6 +18,8 @@ export class Scan {
   readonly query: KeyQuery;
   readonly changed: () => void;
   private readonly source: KeySource;
+  /** The folders whose scan has not ended, each with the keys that it has looked at. */
+  private readonly unfinished = new Map([[this.root, 0]]);
   /** Counts starts and stops: a scan goes on while this is its number. */
   private number = 0;
 
@@ -36,10 +38,13 @@ export class Scan {
 
   /** Fills a folder, which must be empty. */
   async fill(folder: Folder): Promise<void> {
-    const { filter, query, source } = this;
+    const { filter, query, source, unfinished } = this;
     const number = ++this.number;
     const match = query.match === '*' ? `${literalGlob(folder.prefix)}*` : query.match;
     Object.assign(this, { state: 'running', visited: 0, error: undefined });
+    for (const inner of unfinished.keys())
+      if (inner.prefix.startsWith(folder.prefix)) unfinished.delete(inner);
+    unfinished.set(folder, 0);
     try {
       const databases = await source.databases();
       if (this.number === number) this.databases = databases;
@@ -51,13 +56,25 @@ export class Scan {
           if (filter.isExactly(key)) this.exact = key;
         }
         this.visited += visited;
+        unfinished.set(folder, this.visited);
         this.changed();
       }
-      if (this.number === number) this.state = 'done';
+      if (this.number !== number) return;
+      unfinished.delete(folder);
+      this.settle();
     } catch (error) {
-      if (this.number === number) Object.assign(this, { state: 'stopped', error });
+      if (this.number !== number) return;
+      this.error = error as Error;
+      this.settle();
     }
     this.changed();
+  }
+
+  /** The scan of one folder does not complete that of another. */
+  private settle(): void {
+    const [visited] = this.unfinished.values();
+    this.state = visited === undefined ? 'done' : 'stopped';
+    this.visited = visited ?? this.visited;
   }
 
   showMore(folder: Folder): void {
@@ -68,7 +85,7 @@ export class Scan {
 
   stop(): void {
     this.number++;
-    if (this.state === 'running') this.state = 'stopped';
+    if (this.state === 'running') this.settle();
     this.changed();
   }
 }

@@ -1,7 +1,7 @@
 /** A value: text, or a table of elements. */
 import { useState } from 'preact/hooks';
 import { positionOfScore } from '../../../protocol/geohash.js';
-import { Empty, Facts, Table } from '../../components/basics.js';
+import { Empty, Facts, Problem, Table } from '../../components/basics.js';
 import { Chart } from '../../components/chart.js';
 import {
   Content,
@@ -12,6 +12,7 @@ import {
   WorkButton,
 } from '../../components/content.js';
 import type { Form } from '../../components/form-dialog.js';
+import { useLoad } from '../../components/hooks.js';
 import { Icon, IconButton } from '../../components/icons.js';
 import { isEditable, type KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
@@ -177,12 +178,7 @@ function Cells({ kind, name, note, row, type, whole }: ValueProps & { row: Row; 
       ))}
       <td class="wide">
         {hiddenBytes ? (
-          <Hidden
-            key={cells[0]}
-            bytes={hiddenBytes}
-            name={title}
-            read={whole && (() => whole(cells[0]))}
-          />
+          <Hidden key={cells[0]} row={row} name={title} read={whole && (() => whole(cells[0]))} />
         ) : type === 'stream' ? (
           <Pairs of={pairsOf(rest)} name={title} />
         ) : (
@@ -196,18 +192,24 @@ function Cells({ kind, name, note, row, type, whole }: ValueProps & { row: Row; 
   );
 }
 
-/** A value that was too large to be read with its page. */
-function Hidden(props: { bytes: number; name: string; read: (() => Promise<string>) | undefined }) {
-  const { bytes, name, read } = props;
-  const [text, setText] = useState<string | null>(null);
-  if (read === undefined) return <span class="muted">{size(bytes)}: too large for the report</span>;
-  if (text !== null && text.length === bytes) return <Content bytes={text} name={name} />;
+/** A value that was too large to be read with its page. Once opened, it is read again with its row. */
+function Hidden(props: { row: Row; name: string; read: (() => Promise<string>) | undefined }) {
+  const { name, read, row } = props;
+  const [isOpen, setOpen] = useState(false);
+  const { value: text, ...status } = useLoad(
+    async () => (isOpen ? read?.() : undefined),
+    [row, isOpen],
+  );
+  const bytes = size(row.hiddenBytes ?? 0);
+  if (read === undefined) return <span class="muted">{bytes}: too large for the report</span>;
+  if (text !== undefined) return <Content bytes={text} name={name} />;
   return (
     <>
-      <span class="muted">{size(bytes)} </span>
-      <WorkButton class="link" work={() => read().then(setText)}>
+      <span class="muted">{bytes} </span>
+      <button type="button" class="link" onClick={() => (isOpen ? status.reload() : setOpen(true))}>
         more
-      </WorkButton>
+      </button>
+      <Problem error={status.error} />
     </>
   );
 }

@@ -7,10 +7,9 @@ import { Icon } from '../../components/icons.js';
 import { expiryOf, expiryText } from '../../data/expiries.js';
 import { count, counted, exactDuration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
+import type { KeyShortener } from '../../data/similar-keys.js';
 import { commandText, textOf } from '../../data/text.js';
-import { Difference } from './clue-list.js';
 import { briefRequest, grouped, offsetText, repeatsText, replyOf } from './events.js';
-import { CHANNELS, type KeyHistory } from './key-history.js';
 import { callsOf, isError, noteOrigin, type Row, rowsOf, withCalls } from './rows.js';
 
 const PAGE = 500;
@@ -18,7 +17,7 @@ const MAX_LINE = 200;
 
 interface RowProps {
   readonly report: Report;
-  readonly history: KeyHistory;
+  readonly shortener: KeyShortener;
   readonly selected: ReportEvent | undefined;
   /** Null without a filter. */
   readonly matches: ((event: ReportEvent) => boolean) | null;
@@ -121,9 +120,7 @@ function Calls({ event, ...props }: RowProps & { readonly event: ReportEvent }) 
     (key) => !event.keys.includes(key),
   );
   const on =
-    undeclared.length === 0
-      ? ''
-      : ` on ${commandText(grouped(undeclared, props.history.shortener))}`;
+    undeclared.length === 0 ? '' : ` on ${commandText(grouped(undeclared, props.shortener))}`;
   return (
     <>
       {calls.some(({ client }) => client === 'script') && (
@@ -161,14 +158,14 @@ interface EventRowProps extends RowProps {
 
 function EventRow({
   event,
-  history,
+  shortener,
   isCall,
   isTabStop,
   onSelect,
   report,
   selected,
 }: EventRowProps) {
-  const cells = useMemo(() => <Cells {...{ event, history, report }} />, [event]);
+  const cells = useMemo(() => <Cells {...{ event, shortener, report }} />, [event]);
   return (
     <li class={isCall ? 'call' : ''}>
       <button
@@ -186,13 +183,17 @@ function EventRow({
   );
 }
 
-function Cells({ event, history, report }: Pick<EventRowProps, 'event' | 'history' | 'report'>) {
+function Cells({
+  event,
+  shortener,
+  report,
+}: Pick<EventRowProps, 'event' | 'shortener' | 'report'>) {
   const repeats = event.repeats && <span class="tag">{repeatsText(event, report.startMs)}</span>;
   if (event.kind === 'note') {
     const [key] = event.keys;
     return (
       <span class={`note ${event.clockMs ? 'move' : ''}`}>
-        {key !== undefined && <Bytes of={history.shortener.shorten(key)} max={MAX_LINE} />}{' '}
+        {key !== undefined && <Bytes of={shortener.shorten(key)} max={MAX_LINE} />}{' '}
         {textOf(event.text)} {repeats}
       </span>
     );
@@ -200,9 +201,7 @@ function Cells({ event, history, report }: Pick<EventRowProps, 'event' | 'histor
   const reply = replyOf(event).line.slice(0, MAX_LINE);
   if (event.kind === 'message') return <span class="code note message">received {reply}</span>;
   const hasFailed = isError(event) || callsOf(event).some(({ client }) => client === 'EXEC');
-  const miss = history.missOf(event);
-  const expiry = event.hasWritten && !hasFailed && expiryOf(event.words, event.atMs);
-  const similar = miss && history.similarTo(miss.key)?.key;
+  const expiry = event.hasWritten && !hasFailed ? expiryOf(event.words, event.atMs) : null;
   return (
     <>
       <span class="code request">
@@ -211,23 +210,16 @@ function Cells({ event, history, report }: Pick<EventRowProps, 'event' | 'histor
             <span class="tag">db {event.db}</span>{' '}
           </>
         )}
-        {briefRequest(event, history.shortener).slice(0, MAX_LINE)}
+        {briefRequest(event, shortener).slice(0, MAX_LINE)}
       </span>
       <span class={`code reply ${hasFailed ? 'bad' : ''}`}>
         {event.fault && <span class="tag fault">{event.fault}</span>}{' '}
-        {miss && !event.isWaiting && <span class="tag miss">miss</span>} {repeats} {reply}{' '}
-        {expiry && <span class="tag">{expiryText(expiry)}</span>}
+        {event.hasMissed && <span class="tag miss">miss</span>} {repeats} {reply}{' '}
+        {expiry !== null && <span class="tag">{expiryText(expiry)}</span>}
         {Boolean(event.waitedMs) && (
           <span class="tag">after {exactDuration(event.waitedMs ?? 0, 2)}</span>
         )}
       </span>
-      {similar && event.client !== 'script' && (
-        <span class="similar">
-          similar {similar.db === CHANNELS ? 'channel' : 'key'}:{' '}
-          <Difference name={similar.name} other={miss.key.name} />
-          {similar.db !== miss.key.db && ` in database ${similar.db}`}
-        </span>
-      )}
     </>
   );
 }

@@ -14,7 +14,11 @@ const MAX_SCRIPT_BYTES = 16;
 const MIN_GROUPED_KEYS = 3;
 
 /** For one line: long keys keep the parts in which they differ, and a script makes room for its keys. */
-export function briefRequest(event: CommandEvent, shortener: KeyShortener, maxBytes = 200): string {
+export function briefRequest(
+  event: Pick<CommandEvent, 'cutBytes' | 'keys' | 'words'>,
+  shortener: KeyShortener,
+  maxBytes = 200,
+): string {
   const { cutBytes, keys, words } = event;
   const cut = (word: string, bytes: number) =>
     word.length > bytes ? word.slice(0, characterStart(word, bytes)) + bytesOfText('…') : word;

@@ -33,6 +33,7 @@ export function ReportPage({ report }: { report: Report }) {
     counted(report.keys.length + report.droppedKeys, 'key'),
     events &&
       `${exactDuration(Math.abs(endMs - startMs), 2)}${isClockManual ? " on the test's clock" : ''}`,
+    `written ${new Date(report.writtenMs).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' })}`,
   ];
   const tab = Object.hasOwn(TABS, wanted) ? wanted : 'timeline';
   const db = Number(dbText) || 0;

@@ -1,14 +1,15 @@
 /** Which events the timeline shows, and the addresses that select them. */
 import { linkTo } from '../../components/hooks.js';
-import type { CommandEvent, ErrorGroup, NoteEvent, Report, ReportEvent } from '../../data/setup.js';
+import type {
+  CommandEvent,
+  ErrorGroup,
+  KeyName,
+  NoteEvent,
+  Report,
+  ReportEvent,
+} from '../../data/setup.js';
 import { textOf } from '../../data/text.js';
 import { offsetText, replyOf, requestText } from './events.js';
-
-export interface KeyName {
-  readonly server: string | undefined;
-  readonly db: number;
-  readonly name: string;
-}
 
 export const linkToEvents = ({ db, name, server = '' }: KeyName): string =>
   linkTo('timeline', db, name, server);

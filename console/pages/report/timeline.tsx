@@ -1,22 +1,22 @@
-/** The first screen of a report: its possible causes and errors above what happened, beside the details of one event. */
+/** The first screen of a report: the keys that were read and the errors, above what happened, beside the details of one event. */
 import { useMemo, useState } from 'preact/hooks';
 import { Bytes, Empty, Scroller } from '../../components/basics.js';
 import { linkTo } from '../../components/hooks.js';
-import type { Report, ReportEvent } from '../../data/setup.js';
-import { ClueList } from './clue-list.js';
-import { type Clue, cluesOf } from './clues.js';
+import { type Finding, findingsOf } from '../../data/findings.js';
+import type { KeyName, Report, ReportEvent } from '../../data/setup.js';
+import { KeyShortener } from '../../data/similar-keys.js';
 import { Details } from './details.js';
 import { Errors } from './errors.js';
 import { EventList } from './event-list.js';
-import { KeyHistory } from './key-history.js';
+import { FactList } from './fact-list.js';
 import {
-  type KeyName,
   linkToEvents,
   normalized,
   occurrencesOf,
   rowsOf,
   searchTextOf,
   touches,
+  withCalls,
 } from './rows.js';
 
 interface TimelineProps {
@@ -40,10 +40,10 @@ const ALL = linkTo('timeline');
 
 export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps) {
   const events = report.events ?? [];
-  const history = useMemo(() => new KeyHistory(report), []);
-  const clues = useMemo(() => (report.failure === null ? [] : cluesOf(history, report.endMs)), []);
+  const shortener = useMemo(() => shortenerOf(report), []);
+  const findings = useMemo(() => (report.failure === null ? [] : findingsOf(report)), []);
   const [views, setViews] = useState<Readonly<Record<string, View>>>(() => ({
-    [ALL]: { text: '', selected: openingEvent(report, clues), hasDetail: false },
+    [ALL]: { text: '', selected: openingEvent(report, findings), hasDetail: false },
   }));
   const [jumps, setJumps] = useState(0);
   const keyLink = onlyKey ? linkToEvents(onlyKey) : ALL;
@@ -69,6 +69,12 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
     setJumps(jumps + 1);
     change({ text: '', selected: event, hasDetail: true }, ALL);
   };
+  const onChoose = (finding: Finding) => {
+    const link = linkToEvents(finding.key);
+    if (finding.event) return onReveal(finding.event);
+    change({ text: '', selected: eventOf(finding, report), hasDetail: false }, link);
+    location.assign(link);
+  };
   const onBack = () => change({ hasDetail: false });
   if (isHidden) return null;
   return (
@@ -76,7 +82,7 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
       {' '}
       <div class={`split timeline ${hasDetail ? 'has-detail' : ''}`}>
         <div class="list">
-          <ClueList {...{ clues, history, onReveal }} />
+          <FactList {...{ findings, onChoose, shortener }} />
           <Errors report={report} onReveal={onReveal} />
           <div class="filters">
             <input
@@ -103,7 +109,7 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
           {found.rows.length > 0 && (
             <EventList
               key={`${jumps} ${keyLink} ${text}`}
-              {...{ history, matches, onSelect, report, selected, ...found }}
+              {...{ shortener, matches, onSelect, report, selected, ...found }}
             />
           )}
         </div>
@@ -115,10 +121,22 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
   );
 }
 
-function openingEvent(report: Report, [clue]: readonly Clue[]): ReportEvent | undefined {
+function shortenerOf({ events, keys, reads }: Report): KeyShortener {
+  const named = (events ?? []).flatMap(withCalls).flatMap((event) => event.keys);
+  return new KeyShortener([...named, ...[...keys, ...reads].map(({ name }) => name)]);
+}
+
+/** The last row of the key, of those with the command that has read it. */
+function eventOf({ event, key, command }: Finding, { events }: Report): ReportEvent | undefined {
+  const isRead = (one: ReportEvent) =>
+    one.kind === 'command' && one.words[0] === command && touches(one, key);
+  return event ?? events?.flatMap(withCalls).findLast(isRead);
+}
+
+function openingEvent(report: Report, [first]: readonly Finding[]): ReportEvent | undefined {
   const group = report.errors.find(({ isRoutine }) => !isRoutine);
   const firstError = group && occurrencesOf(report, group)[0];
   const commands = report.events?.filter(({ kind }) => kind === 'command') ?? [];
   const last = commands.findLast(({ keys }) => keys.length > 0) ?? commands.at(-1);
-  return firstError ?? clue?.use.event ?? last;
+  return firstError ?? (first && eventOf(first, report)) ?? last;
 }

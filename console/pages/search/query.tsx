@@ -31,6 +31,8 @@ export function Query(props: { node: ServerNode; db: number; index: string; revi
   };
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => void (answer && form.current?.scrollIntoView()), [answer === undefined]);
+  // The boxes show the query that has run, also after the user has typed another.
+  useEffect(() => form.current?.reset(), [query, options, from]);
   const onSubmit = (event: Event) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget as HTMLFormElement);

@@ -1,4 +1,4 @@
-/** The first screen of a report names the cause of an ordinary bug, and the page keeps its state. */
+/** The first screen of a report says what the test has read, and the page keeps its state. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
@@ -27,40 +27,19 @@ async function reports(t) {
   return { open, page };
 }
 
-const BUGS = {
-  'SET user:7 a; GET user:7; DEL users:7':
-    /^wrong key\? DEL users:7 found nothing. SET wrote user:7.$/,
-  'SET app:cart:1 a; MGET cart:1 app:cart:1': /^wrong key\? MGET cart:1 .* app:cart:1.$/,
-  'HSET cart:7 a 1; HGETALL cart:undefined': /^wrong key\? HGETALL cart:undefined .* cart:7.$/,
-  [`SET ${LONG}:item:1 a; GET ${LONG}:itme:1`]:
-    /^wrong key\? GET shop:p…\S+:itme:1 .*…\S+:item:1.$/,
-  'LPUSH q:mail:wait a; RPOP q:notes:wait': /^wrong queue\? RPOP q:notes:wait .* q:mail:wait.$/,
-  'LPUSH q:mail:wait a; RPOP q:mail:wait; RPOP q:notes:wait; GET k':
-    /^missing await\? GET k [^?]*$/,
-  'HELLO 3; SUBSCRIBE orders; PUBLISH order a': /^wrong channel\? PUBLISH order .* to orders.$/,
-  'SET k a; SELECT 1; GET k':
-    /^wrong database\? .* database 1. The key was written in database 0.$/,
-  'SET k a PX 60; 1000; GET k': /^wrong unit\? GET k found nothing. It had expired 60 ms after SET/,
-  'SET k a EX 60000; 61000; GET k': /^wrong unit\? SET k a EX 60000 expires in 16 h 40 min./,
-  'SET k a EX 500; 600; GET k': /^wrong unit\? SET k a EX 500 expires in 8 min 20 s./,
-  'SET k a; PEXPIREAT k 1700000060; GET k': /^wrong unit\? .* had deleted it immediately./,
-  'ZADD due 1700000200000 job; 500': /^wrong delay\? ZADD .* is due after 3 min 20 s/,
-  'SET k a EX 60; SET k b; TTL k': /^lost expiry\? SET k b removed the expiry of SET k a EX 60.$/,
-  'GET k; SET k a': /^missing await\? GET k found nothing. SET k a came after it.$/,
-  'INCR n; GET n; INCR n': /^missing await\? GET n was the last read. INCR n came after it.$/,
-  'SET k [object~Promise]': /^missing await\? .* has a promise where a string belongs.$/,
-  'INCR n; SADD n a': /^wrong type\? SADD n a failed on what INCR n had written.$/,
-  'HSET h name a; HGET h nam': /^miss HGET h nam found nothing. The last write was HSET h name a.$/,
-  'GET user:1; SET user:1 a EX 3600; GET user:1; GET user:2; GET user:1': /^$/,
-};
-
-t.test('ordinary bugs', WITH_BROWSER, async (t) => {
+t.test('a fact leads to the events of its key', WITH_BROWSER, async (t) => {
   const { open, page } = await reports(t);
-  for (const [steps, clue] of Object.entries(BUGS)) {
-    await open(steps);
-    await page.locator('.events').waitFor();
-    t.matchStrict(await textIn(page, '.clues li'), clue, steps);
-  }
+  await open('SET a 1; SET lock:order:1 a PX 1500; 2000; GET lock:order:1; GET a');
+  await shows(
+    page,
+    '.findings li',
+    /^miss expired At GET lock:order:1, .* \(client \d+\) 2 s earlier. That set a TTL of 1.5 s. It had expired 500 ms earlier. At GET a, a was a string/,
+  );
+  t.match(await textIn(page, '.verdict'), /written \d+ \w+ \d{4}, \d\d:\d\d:\d\d/);
+  await press(page, /^At GET a/);
+  await shows(page, '.events .request', /^SET a 1 GET a$/);
+  await open('HELLO 3; SUBSCRIBE orders; PUBLISH order a');
+  await shows(page, '.findings li', /PUBLISH order a reached no subscriber. .* to orders.$/);
 });
 
 t.test('the rows, below a long failure', WITH_BROWSER, async (t) => {
@@ -85,9 +64,9 @@ t.test('the rows, below a long failure', WITH_BROWSER, async (t) => {
     '.events',
     /\+3 h client \d+ EVAL "return 'longlong…" 3 q:a:{wait,active,meta}/,
   );
-  await shows(page, '.events', /GET users:<b> miss 3 times \(nil\) similar key: user:<b>$/);
-  t.equal(await textIn(page, '.clues mark'), 's');
-  for (const selector of ['.clues', '.similar']) {
+  await shows(page, '.events', /GET users:<b> miss 3 times \(nil\)$/);
+  t.match(await textIn(page, '.findings li'), 'Similar keys written in this timeline: user:<b>.');
+  for (const selector of ['.findings', '.events li:last-child']) {
     const { height, y } = await page.locator(selector).boundingBox();
     t.ok(y + height <= 800, `${selector} is on the first screen`);
   }
