@@ -38,7 +38,7 @@ import { SERIES_DEFAULTS, SERIES_TYPE_NAME, SeriesValue } from './series-value.j
 const NOT_ASCII = /[\x80-\xff]/;
 
 /** Reads a value that has no simpler interface than the implementation of its command. */
-type Peek = (...args: readonly RequestArgument[]) => ReplyValue;
+export type Peek = (...args: readonly RequestArgument[]) => ReplyValue;
 
 /** Reads the keys that match a glob pattern. Bytes of a name that are not UTF-8 are written as `\xff`. */
 export function dump(client: InternalClient, database: Database, match: string): PlainData {
@@ -74,7 +74,7 @@ function withExpiry<T>({ clock }: Keyspace, value: T, atMs: number | bigint): T 
 }
 
 /** Null for a hash whose fields have all expired. */
-function plainValueOf(keyspace: Keyspace, ref: Ref, peek: Peek): PlainValue | null {
+export function plainValueOf(keyspace: Keyspace, ref: Ref, peek: Peek): PlainValue | null {
   const { entries } = keyspace;
   const key = entries.key(ref);
   const type = keyspace.typeNames[entries.type(ref)] as string;

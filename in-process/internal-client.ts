@@ -24,6 +24,7 @@ export class InternalClient extends ProcessTransport {
   private readonly decoder = new Decoder({ buffers: true });
   private readonly writer = new RequestWriter();
   private reply: ReplyValue | Push = null;
+  private peekCall: ReturnType<Server['makeCall']> | undefined;
 
   constructor(server: Server) {
     super();
@@ -87,15 +88,14 @@ export class InternalClient extends ProcessTransport {
    */
   peek(db: number, args: readonly RequestArgument[]): ReplyValue {
     const { server } = this;
-    const { arena, keyspace } = server.context;
-    const reply = new ReplyWriter(arena);
-    const client = createInternalClient(server, this);
-    client.options.noTouch = true;
-    const call = server.makeCall(client, reply);
-    call.request = new RequestWriter().write(args);
+    const { keyspace } = server.context;
+    this.peekCall ??= this.newPeekCall();
+    const call = this.peekCall;
+    const { reply } = call;
+    checkIdle(server);
+    call.request = this.writer.write(args);
     call.db = databaseOf(server, db);
     call.entry = server.commands.resolve(call.request) ?? null;
-    checkIdle(server);
     try {
       const { command } = call.entry ?? {};
       if (command === undefined) throw unknownCommandOf(call.request);
@@ -108,6 +108,13 @@ export class InternalClient extends ProcessTransport {
       keyspace.forgetHashes();
     }
     return this.result;
+  }
+
+  private newPeekCall(): ReturnType<Server['makeCall']> {
+    const { server } = this;
+    const client = createInternalClient(server, this);
+    client.options.noTouch = true;
+    return server.makeCall(client, new ReplyWriter(server.context.arena));
   }
 
   /** @throws {Refusal} When the server would reject this request, because of its role or a limit. */

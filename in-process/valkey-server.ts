@@ -385,14 +385,12 @@ export class ValkeyServer<C extends Clock = Clock> implements Api.ValkeyServer<C
   /** @param node - Its name among several servers. */
   reported(node: string): Reported {
     const { engine } = this;
-    const run: Reported['run'] = (db, words) =>
-      withData(engine, () => this.run.internalClient.peek(db, words));
     return {
       node,
       engine,
       plan: this.plan,
       recorder: this.installed?.recorder ?? null,
-      run: engine.sentinel ? null : run,
+      client: engine.sentinel ? null : this.run.internalClient,
     };
   }
 

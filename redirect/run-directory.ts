@@ -22,6 +22,7 @@ export type RunEvent =
   | { readonly kind: 'server-started' | 'skips' | 'test-failed' | 'vitest-listens' }
   | { readonly kind: 'vitest-connected'; readonly localPort: number | undefined }
   | { readonly kind: 'worker-connected'; readonly address: string; readonly worker: string }
+  | { readonly kind: 'report-written'; readonly path: string }
   | { readonly kind: 'warning'; readonly text: string }
   | ({ readonly kind: 'rejected' } & CountedRejection)
   | { readonly kind: 'connect-failed' | 'connect-recovered'; readonly address: string };

@@ -15,18 +15,24 @@ const { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, wr
 export const TESTS_POLL_MS = 5;
 const MAX_WAIT_MS = 10_000;
 
+/** Times include `machineOffsetMs`. */
 export type TestMessage =
   | {
       readonly kind: 'capture';
       readonly id: string;
-      /** With `machineOffsetMs`. */
       readonly startMs: number;
+      readonly failedMs: number;
       readonly env: NodeJS.ProcessEnv;
       readonly worker: string;
       /** Of the worker's first server. */
       readonly port: number | undefined;
     }
-  | { readonly kind: 'finish'; readonly id: string; readonly failure: FailedTest | null };
+  | {
+      readonly kind: 'finish';
+      readonly id: string;
+      readonly failure: FailedTest | null;
+      readonly endedMs: number;
+    };
 
 const directoryIn = (run: string): string => join(run, 'tests');
 
@@ -45,8 +51,9 @@ export class ExecReporter implements TestReporter {
   }
 
   capture(id: string, sinceMs: number, env: NodeJS.ProcessEnv): void {
-    const [startMs, port] = [sinceMs + machineOffsetMs(), this.routes()?.ports[0]?.to];
-    const path = this.send({ kind: 'capture', id, startMs, env, worker: this.worker, port });
+    const [offsetMs, port] = [machineOffsetMs(), this.routes()?.ports[0]?.to];
+    const times = { startMs: sinceMs + offsetMs, failedMs: elapsedNow() + offsetMs };
+    const path = this.send({ kind: 'capture', id, ...times, env, worker: this.worker, port });
     const endMs = elapsedNow() + MAX_WAIT_MS;
     while (existsSync(path)) {
       if (elapsedNow() > endMs) throw new Error('exec does not answer');
@@ -55,7 +62,7 @@ export class ExecReporter implements TestReporter {
   }
 
   finish(id: string, failure: FailedTest | null): void {
-    this.send({ kind: 'finish', id, failure });
+    this.send({ kind: 'finish', id, failure, endedMs: elapsedNow() + machineOffsetMs() });
   }
 
   private send(message: TestMessage): string {

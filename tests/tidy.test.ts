@@ -160,6 +160,7 @@ const LIBRARY: Layer[] = [
   'redirect/preload.ts',
   'in-process/connection',
   'in-process/network',
+  'in-process/direct-access.ts in-process/internal-client.ts in-process/dump.ts in-process/plain-values.ts in-process/module-values.ts in-process/series-value.ts',
   'in-process/report',
   [
     'in-process',

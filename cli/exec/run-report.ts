@@ -2,11 +2,10 @@
 import { basename } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ValkeyServer } from '../../in-process/index.js';
-import { reportFolder } from '../../in-process/report/failures.js';
 import { Recording, type Reported } from '../../in-process/report/recording.js';
-import { reportFailure } from '../../in-process/report/report-files.js';
+import { ReportFile, type ReportRun } from '../../in-process/report/report-files.js';
 import { TestReports } from '../../in-process/report/test-reports.js';
-import { readEvents } from '../../redirect/run-directory.js';
+import { appendEvent, readEvents } from '../../redirect/run-directory.js';
 import {
   TESTS_POLL_MS,
   type TestMessage,
@@ -22,19 +21,24 @@ const NO_TEST = 'no failed test was seen, so this is the report of the whole run
 
 export class RunReport {
   private readonly recording = new Recording();
-  private readonly tests = new TestReports();
+  private readonly owner: ReportRun;
+  private readonly tests: TestReports;
   private readonly running: readonly RunningServer[];
   private readonly run: string;
   private readonly tell: (text: string) => void;
   /** The servers of each worker that is not in `recording` yet, by its number. */
   private readonly workers = new Map<number, readonly ValkeyServer[]>();
   private hadWorkers = false;
-  private hasReportedTest = false;
 
   constructor(running: readonly RunningServer[], run: string, tell: (text: string) => void) {
     this.running = running;
     this.run = run;
     this.tell = tell;
+    this.owner = {
+      pid: process.pid,
+      written: (path) => appendEvent(run, { kind: 'report-written', path }),
+    };
+    this.tests = new TestReports(this.owner);
     for (const { deployment } of running) deployment.servers.forEach(record);
     new SystemClock({ keepsAlive: false }).every(
       () => TESTS_POLL_MS,
@@ -46,27 +50,47 @@ export class RunReport {
     );
   }
 
-  /** Call it when the command has ended, too. */
-  answer(names = waitingMessages(this.run)): void {
+  /** Call it when the command has ended. */
+  finishTests(): void {
+    this.answer(waitingMessages(this.run));
+    this.tests.flush();
+  }
+
+  /** A runner that redraws the terminal may have erased the earlier lines. */
+  listTests(): void {
+    const events = readEvents(this.run).filter((one) => one.kind === 'report-written');
+    const urls = events.map(({ path }) => `\n  ${pathToFileURL(path)}`);
+    if (urls.length > 0) this.tell(`the reports of the failed tests:${urls.join('')}`);
+  }
+
+  private answer(names: readonly string[]): void {
     takeMessages(this.run, names, (message) => {
       try {
         if (message.kind === 'capture') return this.capture(message);
-        this.hasReportedTest ||= message.failure !== null;
-        this.tests.finish(message.id, message.failure);
+        this.tests.finish(message.id, message.failure, message.endedMs - machineOffsetMs());
       } catch (error) {
         this.tell(`the report of a test cannot be written: ${(error as Error).message}`);
       }
     });
   }
 
-  private capture({ env, id, port, startMs, worker }: TestMessage & { kind: 'capture' }): void {
+  private capture({
+    env,
+    failedMs,
+    id,
+    port,
+    startMs,
+    worker,
+  }: TestMessage & { kind: 'capture' }): void {
     const copies = [...this.workers.values()].find(([first]) => first?.port === port);
     const servers =
       copies?.map((copy) => [copy.reported('')]) ??
       this.running.map(({ deployment }) => deployment.reported());
     const owners = this.ownersOfConnections();
     const isOthers = (peer: string): boolean => (owners.get(peer) ?? worker) !== worker;
-    this.tests.capture(id, servers, { isOthers, startMs: startMs - machineOffsetMs() }, env);
+    const offsetMs = machineOffsetMs();
+    const window = { isOthers, startMs: startMs - offsetMs, failedMs: failedMs - offsetMs };
+    this.tests.capture(id, servers, window, env);
   }
 
   private ownersOfConnections(): Map<string, string> {
@@ -95,15 +119,13 @@ export class RunReport {
   write(program: string, failure: string, isRejected: boolean): void {
     const { recording } = this;
     const kinds = new Set(isRejected ? [] : readEvents(this.run).map(({ kind }) => kind));
-    // A runner that redraws the terminal may have erased the earlier lines.
-    if (this.hasReportedTest)
-      this.tell(`the reports of the failed tests are in ${pathToFileURL(reportFolder())}`);
     if (kinds.has('test-failed')) return;
     if (kinds.has('worker-connected')) this.tell(NO_TEST);
     for (const number of this.workers.keys()) this.endWorker(number);
     for (const [i, { deployment }] of this.running.entries())
       this.add(this.hadWorkers ? 'shared' : '', i, () => deployment.reported());
-    reportFailure(recording, { title: `exec ${basename(program)}`, error: failure });
+    const failed = { title: `exec ${basename(program)}`, error: failure };
+    for (const _ of new ReportFile({ ...this.owner, written: () => {} }, failed).write(recording));
     if (recording.droppedEvents > 0)
       this.tell(`earlier events that were dropped from the report: ${recording.droppedEvents}`);
   }

@@ -154,7 +154,7 @@ export class RunServers {
     await interrupts.waitForClients(() => hints.hasClients, tell);
     // The last messages are worth waiting for, as nobody needs the servers anymore.
     this.stopBuffering();
-    this.report?.answer();
+    this.report?.finishTests();
     const events = readEvents(this.run);
     const command = hasStarted ? args.command : null;
     if (command !== null) hints.finish(events, routes, command, code);
@@ -170,6 +170,7 @@ export class RunServers {
     const isSaved = await saveAll(this.running);
     if (isSaved) recordEmpty(empty);
     if (summary !== '') tell(summary);
+    this.report?.listTests();
     if (!isSaved) tell('the data could not be saved');
     if (isRejected && code === 0) tell('the run fails because of --strict');
     const isUnskipped =

@@ -280,7 +280,7 @@ export class ValkeyCluster<C extends Clock = Clock> implements Api.ValkeyCluster
     return this.nodes.map((node, i) => {
       const reported = node.reported(`node ${i}`);
       const hasData = !node.engine.context.isReplica && (isDown || this.ownsSlots(node));
-      return hasData ? reported : { ...reported, run: null };
+      return hasData ? reported : { ...reported, client: null };
     });
   }
 

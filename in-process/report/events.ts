@@ -40,9 +40,12 @@ export function shortenedReply(bytes: Uint8Array): ReplyHolder {
   return { reply, cutReplyBytes: bytes.length - reply.length };
 }
 
-export function shortenedRequest(request: Request): { words: string[]; cutBytes: number } {
+export function shortenedRequest(
+  request: Request,
+  maxBytes = MAX_PART_BYTES,
+): { words: string[]; cutBytes: number } {
   const words: string[] = [];
-  let [room, cutBytes] = [MAX_PART_BYTES, 0];
+  let [room, cutBytes] = [maxBytes, 0];
   for (let i = 0; i < request.argc; i++) {
     const argument = request.argument(i);
     const kept = Math.max(0, Math.min(room, argument.length));

@@ -1,14 +1,8 @@
 /** The part of a recording that belongs to one test. */
 import { ErrorCounts } from './error-counts.js';
 import type { Recorded } from './event-log.js';
+import type { TestWindow } from './reads.js';
 import type { Observed, Reported } from './recording.js';
-
-export interface TestWindow {
-  /** By the `order` of events. */
-  readonly startMs: number;
-  /** Whether a connection belongs to another worker of the runner. */
-  readonly isOthers?: (peer: string) => boolean;
-}
 
 const CHANGES_ALL_KEYS = /^(flush|swapdb)/;
 
@@ -59,7 +53,7 @@ function partOf(all: Observed, { isOthers = () => false, startMs }: TestWindow):
     passwords: all.passwords,
     startMs: first === inOrder[0] ? all.startMs : (first?.event.atMs ?? all.nowMs),
     nowMs: all.nowMs,
-    pause: (isPaused) => all.pause(isPaused),
+    ledger: all.ledger,
   };
 }
 

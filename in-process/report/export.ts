@@ -1,5 +1,13 @@
 /** Turns what was recorded into what the page gets: without secrets, and with the gaps marked. */
-import type { CommandEvent, RecordedKey, ReportEvent } from '../../console/data/setup.js';
+import type {
+  CommandEvent,
+  Deed,
+  KeyName,
+  KeyRead,
+  KeyStep,
+  RecordedKey,
+  ReportEvent,
+} from '../../console/data/setup.js';
 import type { Row } from '../../console/data/values.js';
 import { CUT_CELL_BYTES } from './data.js';
 import type { EventLog, Recorded } from './event-log.js';
@@ -18,15 +26,15 @@ export function exportEvents(
   events: readonly SourcedEvent[],
   errorKeys: readonly string[],
   redactor: Redactor,
-): ReportEvent[] {
+): Iterable<ReportEvent> {
   const exportCalls = (log: EventLog, source: Source) => {
     const calls = log.byImportance.map((call) => ({ ...call, source }));
-    return exportEvents(calls, errorKeys, redactor) as CommandEvent[];
+    return [...exportEvents(calls, errorKeys, redactor)] as CommandEvent[];
   };
   const key = (name: string) => redactor.part(name, name.length >= MAX_PART_BYTES);
   const nextIndexes = new Map<Source, number>();
   const inOrder = events.toSorted((a, b) => a.order - b.order || a.index - b.index);
-  return inOrder.map(({ calls, event, index, source }): ReportEvent => {
+  return inOrder.values().map(({ calls, event, index, source }): ReportEvent => {
     const gap = index - (nextIndexes.get(source) ?? 0);
     nextIndexes.set(source, index + 1);
     const common = { ...source, ...(gap > 0 && { gap }), keys: event.keys.map(key) };
@@ -65,6 +73,26 @@ function exportReply(
   return {
     reply: redactor.reply(withoutSecrets(reply, names), cutReplyBytes > 0),
     cutReplyBytes: cutReplyBytes && cutReplyBytes + CUT_BYTES,
+  };
+}
+
+export function exportName<Key extends KeyName>(key: Key, redactor: Redactor): Key {
+  return { ...key, name: redactor.bytes(key.name) };
+}
+
+export function exportRead(read: KeyRead, redactor: Redactor): KeyRead {
+  const deedOf = (deed: Deed): Deed => ({
+    ...deed,
+    ...exportRequest(deed, redactor),
+    client: redactor.bytes(deed.client),
+  });
+  const stepOf = (step: KeyStep): KeyStep => ({ ...step, deed: step.deed && deedOf(step.deed) });
+  const { deed, earlier, later } = read;
+  return {
+    ...exportName(read, redactor),
+    deed: deedOf(deed),
+    earlier: earlier.map(stepOf),
+    later: later.map(stepOf),
   };
 }
 

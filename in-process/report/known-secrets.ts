@@ -1,6 +1,7 @@
 /** Finds the values that a report must not contain, as byte strings. */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
 import { unescape as percentDecoded } from 'node:querystring';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import type { Config } from '../../server/config/config.js';
@@ -10,9 +11,10 @@ import type { StartupPlan } from '../../server/startup/plan.js';
 import type { Variable } from './env-file-values.js';
 import { isSecret, secretsInText } from './secret-values.js';
 import { RUN_BYTES } from './value-index.js';
+import { hasOnlyWordsAndNumbers } from './wording.js';
 
-/** A value, and what its mark names as the reason; empty for the passwords of a server and its clients. */
-export type Secret = readonly [value: string, origin: string];
+/** `origin` is what its mark names as the reason; empty for the passwords of a server and its clients. */
+export type Secret = readonly [value: string, origin: string, isCertain: boolean];
 
 /** To hide a word that is in any test would give it away, and make the report hard to read. */
 const STAND_IN =
@@ -24,26 +26,50 @@ const PLAIN = /^([\p{L}\s_.:/-]*|[\d.:-]*)$/u;
 const ENCODED = /[\w+/-]{12,}/g;
 const MAX_NESTING = 3;
 
-/** Long values, whatever their names. Of shorter values and parts, those that are not plain or have a secret's name. */
-export function secretsOfVariables(variables: readonly Variable[]): Secret[] {
+/**
+ * Long values, whatever their names. Of shorter values and parts, those that are not plain or have a secret's name.
+ *
+ * @param project - Its directory. That, and the paths of other files, are no secrets.
+ */
+export function secretsOfVariables(variables: readonly Variable[], project = ''): Secret[] {
   const distinct = new Map(variables.map((one) => [one.join('='), one]));
-  return [...distinct.values()].flatMap(([name, value]) =>
-    secretsOfValue(name, value.trim(), 0).map((one): Secret => [one, byteString(name)]),
-  );
+  return [...distinct.values()].flatMap(([name, text]) => {
+    const value = text.trim();
+    const secrets = secretsOfValue(name, value, 0);
+    const isPath = project.includes(value) || (isAbsolute(value) && existsSync(value));
+    return isPath ? secrets.filter(([, , isCertain]) => isCertain) : secrets;
+  });
 }
 
-function secretsOfValue(name: string, value: string, depth: number): string[] {
-  const texts = [
-    ...(Buffer.byteLength(value) >= RUN_BYTES ? [value] : []),
-    ...(value.match(SHORT_PART) ?? []).filter((part) => !PLAIN.test(part)),
-    ...secretsOfSetting(name, value),
+function secretsOfValue(name: string, value: string, depth: number): Secret[] {
+  const origin = byteString(name);
+  const isOdd = (part: string) =>
+    !PLAIN.test(part) && (part === value || !hasOnlyWordsAndNumbers(part));
+  // These are values of their own, which may be used without the rest.
+  const parts = [
+    value,
+    ...value.split(/\r?\n/),
+    ...(fieldsOfJson(value) ?? []).map(([, text]) => text),
   ];
-  const decoded = (depth < MAX_NESTING ? (value.match(ENCODED) ?? []) : []).flatMap((run) => {
-    const bytes = Buffer.from(run, /^([\da-f]{2})+$/i.test(run) ? 'hex' : 'base64');
-    if (isUtf8(bytes)) return secretsOfValue(name, bytes.toString(), depth + 1);
-    return bytes.length >= RUN_BYTES ? bytes.toString('latin1') : [];
-  });
-  return [...texts.map(byteString).filter(isWorthHiding), ...decoded];
+  const possible = [
+    ...new Set(
+      parts.map((part) => part.trim()).filter((part) => Buffer.byteLength(part) >= RUN_BYTES),
+    ),
+    ...(value.match(SHORT_PART) ?? []).filter(isOdd),
+  ];
+  const decoded = (depth < MAX_NESTING ? (value.match(ENCODED) ?? []) : []).flatMap(
+    (run): Secret[] => {
+      const bytes = Buffer.from(run, /^([\da-f]{2})+$/i.test(run) ? 'hex' : 'base64');
+      if (isUtf8(bytes)) return secretsOfValue(name, bytes.toString(), depth + 1);
+      return bytes.length >= RUN_BYTES ? [[bytes.toString('latin1'), origin, false]] : [];
+    },
+  );
+  const marked = (texts: string[], isCertain: boolean) =>
+    texts
+      .map(byteString)
+      .filter(isWorthHiding)
+      .map((text): Secret => [text, origin, isCertain]);
+  return [...marked(secretsOfSetting(name, value), true), ...marked(possible, false), ...decoded];
 }
 
 export const isWorthHiding = (secret: string): boolean => !STAND_IN.test(secret);
@@ -66,8 +92,9 @@ function secretsOfSetting(name: string, value: string): string[] {
     isSecret(name, value) && (inside.length === 0 || !/:\/\/|@(tcp|unix)\(/.test(value));
   // `Bearer token` and `user:password` are also used in parts.
   const [, last] = (isWhole && /^(?:Bearer |Basic |[\w.@-]+:)(\S{4,})$/.exec(value)) || [];
+  const listed = isWhole ? value.split(/[,;]/).filter(({ length }) => length >= RUN_BYTES) : [];
   const parts = [...inside, ...inside.map((one) => percentDecoded(one))];
-  return [...parts, ...(isWhole ? [value] : []), ...(last ? [last] : [])];
+  return [...parts, ...(isWhole ? [value] : []), ...(last ? [last] : []), ...listed];
 }
 
 /** The names and texts of the fields of an object or an array, at any depth. Null if it is not JSON. */

@@ -1,5 +1,7 @@
 /** Records what happens at a server, for its report: requests with their replies, messages, expiries, faults and restarts. */
 import { exactDuration } from '../../console/data/format.js';
+import { runsScript } from '../../console/data/replies.js';
+import type { Call } from '../../datatypes/command/call.js';
 import type { KeyspaceObserver } from '../../datatypes/keyspace/observer.js';
 import { passwordsIn } from '../../protocol/passwords.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -7,10 +9,12 @@ import { Request } from '../../protocol/request.js';
 import { SystemClock } from '../../runtime/clock.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../../server/clients/state/client.js';
 import type { Tracer } from '../../server/clients/tracer.js';
+import { findKeys } from '../../server/command-table/keys.js';
 import { secretArguments } from '../../server/command-table/redaction.js';
 import type { CommandEntry } from '../../server/command-table/table.js';
 import { sentenceOf } from '../../server/context/rejections.js';
 import type { Server } from '../../server/server.js';
+import { InternalClient } from '../internal-client.js';
 import { ErrorCounts } from './error-counts.js';
 import { EventLog, type Recorded } from './event-log.js';
 import {
@@ -21,6 +25,7 @@ import {
   shortenedReply,
   shortenedRequest,
 } from './events.js';
+import { type Act, KeyLedger } from './key-ledger.js';
 import { secretsOfRequest } from './known-secrets.js';
 import { Repeats } from './repeats.js';
 import { ReplyTap } from './reply-tap.js';
@@ -31,6 +36,9 @@ export const TEST_CLIENT = 'test';
 export const MAX_PASSWORDS = 1000;
 /** Events are folded when their replies have been sent, or when this many have waited for that. */
 const MAX_UNFOLDED = 500;
+/** Of each command in the ledger. */
+const MAX_ACT_BYTES = 200;
+const MAX_READ_KEYS = 1000;
 
 type FindKeys = (request: Request, entry: CommandEntry | undefined) => Uint8Array[];
 type Command = Recorded<RecordedCommand>;
@@ -39,8 +47,13 @@ export class Recorder implements Tracer {
   errors = new ErrorCounts();
   /** Those that requests have contained, also before a reset. */
   readonly passwords = new Set<string>();
+  readonly ledger = new KeyLedger(() => ({
+    order: this.realTime.elapsedMs(),
+    atMs: this.server.context.clock.now(),
+  }));
   startMs = 0;
-  private isPaused = false;
+  /** Of the command that has run last. */
+  private hasMissed = false;
   private log = new EventLog();
   private repeats = new Repeats();
   /** The offsets at which the replies of the events that are not folded yet end. */
@@ -66,6 +79,7 @@ export class Recorder implements Tracer {
   attach(server: Server): void {
     this.server = server;
     this.observe();
+    this.ledger.restarted();
     this.note('restarted');
   }
 
@@ -85,10 +99,7 @@ export class Recorder implements Tracer {
     this.errors = new ErrorCounts();
     this.latestOf = new WeakMap();
     this.startMs = this.nowMs;
-  }
-
-  pause(isPaused: boolean): void {
-    this.isPaused = isPaused;
+    this.ledger.startOrder = this.realTime.elapsedMs();
   }
 
   get nowMs(): number {
@@ -122,15 +133,21 @@ export class Recorder implements Tracer {
 
   private observe(): void {
     this.server.clients.tracer = this;
-    const { clock, keyspace, rejections } = this.server.context;
+    const { clock, effects, keyspace, rejections } = this.server.context;
+    effects.addKeyListener(this.ledger);
     clock.moveListeners?.add(this.clockMoves);
     rejections.listener = (one) => this.note(`${sentenceOf(one)}. ${one.remedy}.`);
     const observer = keyspace.observer;
     const expired: KeyspaceObserver['expired'] = (database, ref) => {
       this.note('expired', database.id, [shortened(keyspace.entries.key(ref))]);
+      this.ledger.expired(database, keyspace.entries.key(ref), keyspace.entries.expireAtMs(ref));
       observer.expired(database, ref);
     };
-    keyspace.observer = Object.assign(Object.create(observer), { expired });
+    const fieldsExpired: KeyspaceObserver['fieldsExpired'] = (database, ref, fields) => {
+      this.ledger.expired(database, keyspace.entries.key(ref));
+      observer.fieldsExpired(database, ref, fields);
+    };
+    keyspace.observer = Object.assign(Object.create(observer), { expired, fieldsExpired });
   }
 
   /**
@@ -138,7 +155,6 @@ export class Recorder implements Tracer {
    * listed before it.
    */
   note(text: string, db = 0, keys: readonly string[] = []): void {
-    if (this.isPaused) return;
     const { executing } = this.server.clients;
     const running = executing && this.latestOf.get(executing);
     const event = { kind: 'note', atMs: this.nowMs, text, db, keys } as const;
@@ -187,6 +203,42 @@ export class Recorder implements Tracer {
     this.unsent.push({ client, end: this.outputOffset(client) });
   }
 
+  performs(call: Call, client: Client, entry: CommandEntry): void {
+    const { ledger } = this;
+    const within =
+      client.origin !== client ? 'script' : ledger.frames.length > 0 ? 'transaction' : '';
+    ledger.begin(call.db, () => this.actOf(client.origin, call.request, entry, within));
+    if (runsScript(entry.fullName) || entry.fullName === 'watch') return;
+    let count = 0;
+    for (const { flags, index } of findKeys(entry.command, call) ?? []) {
+      if (count++ === MAX_READ_KEYS) break;
+      if (!flags.includes('not_key')) ledger.name(call.request.argument(index), flags);
+    }
+  }
+
+  performed(client: Client): void {
+    const row = this.latestOf.get(client.origin);
+    this.hasMissed = this.ledger.end(row !== undefined);
+    if (row === undefined || this.ledger.frames.length > 0 || client.origin !== client) return;
+    if (this.hasMissed && client.waiting === null && !this.waits.has(client))
+      row.event.hasMissed = true;
+  }
+
+  /** Null for what the server does by itself, such as loading data. */
+  private actOf(
+    client: Client,
+    request: Request,
+    entry: CommandEntry,
+    within: Act['within'],
+  ): Act | null {
+    const { isPrimary, transport } = client;
+    if (!transport || transport instanceof InternalClient) return null;
+    const { cutBytes, words } = shortenedRequest(request, MAX_ACT_BYTES);
+    this.hidePasswords(words, request, entry, cutBytes > 0);
+    const name = isPrimary ? 'the primary' : transport.isWebSocket ? 'the console' : nameOf(client);
+    return { client: name, peer: transport.remoteAddress, words, cutBytes, within };
+  }
+
   /** The reply gets its own row, after whatever has caused it. */
   private endWait(client: Client): RecordedCommand | undefined {
     const wait = this.waits.get(client);
@@ -228,7 +280,7 @@ export class Recorder implements Tracer {
   }
 
   pushed(client: Client, message: Uint8Array): void {
-    if (this.isPaused || !this.taps.has(client)) return;
+    if (!this.taps.has(client)) return;
     const receiver = { client: nameOf(client), db: client.db.id };
     this.add(
       { kind: 'message', atMs: this.nowMs, keys: [], ...receiver, ...shortenedReply(message) },
@@ -260,6 +312,8 @@ export class Recorder implements Tracer {
     const { dirty } = this.server.context.effects;
     event.hasWritten = origin === 'script' && dirty !== this.dirty.call;
     this.dirty.call = dirty;
+    if (origin === 'script' && this.hasMissed) event.hasMissed = true;
+    this.hasMissed = false;
     const call = this.log.addCall(caller, Object.assign(event, shortenedReply(reply)));
     if (event.reply.startsWith('-')) this.countError(caller, call, event.reply);
   }
@@ -310,11 +364,16 @@ export class Recorder implements Tracer {
     };
   }
 
-  /** Also hides the arguments that MONITOR leaves out. */
-  private hidePasswords(words: string[], request: Request, entry: CommandEntry | undefined): void {
+  /** Also hides the arguments that MONITOR leaves out. @param isCut - Whether a password may be incomplete. */
+  private hidePasswords(
+    words: string[],
+    request: Request,
+    entry: CommandEntry | undefined,
+    isCut = false,
+  ): void {
     const [indexes, secret] = [passwordsIn(words), entry && secretArguments(entry, request)];
     if (indexes.length === 0 && !secret) return;
-    for (const password of secretsOfRequest(words, indexes))
+    for (const password of isCut ? [] : secretsOfRequest(words, indexes))
       if (this.passwords.size < MAX_PASSWORDS) this.passwords.add(password);
     for (const i of words.keys()) if (secret?.has(i)) words[i] = REDACTED;
     for (const i of indexes) words[i] = REDACTED;

@@ -1,13 +1,26 @@
 /** The contents of a report: the events and the data of any number of servers, within fixed limits. */
 import type { RecordedKey, Report } from '../../console/data/setup.js';
+import type { Database } from '../../datatypes/keyspace/database.js';
 import { countVisibleKeys } from '../../datatypes/keyspace/slot-keys.js';
 import type { Server } from '../../server/server.js';
 import type { StartupPlan } from '../../server/startup/plan.js';
-import { bytesOf, DataReader, MAX_DATA_BYTES, type RunCommand } from './data.js';
+import { unobserved, withData } from '../direct-access.js';
+import type { Peek } from '../dump.js';
+import type { InternalClient } from '../internal-client.js';
+import { bytesOf, DataReader, MAX_DATA_BYTES } from './data.js';
 import { ErrorCounts, MAX_COMMAND_BYTES, MAX_TEXT_BYTES } from './error-counts.js';
 import { type EventLog, MAX_EVENTS, type Recorded, sizeOf } from './event-log.js';
-import { exportEvents, exportKey, type Source, type SourcedEvent } from './export.js';
+import {
+  exportEvents,
+  exportKey,
+  exportName,
+  exportRead,
+  type Source,
+  type SourcedEvent,
+} from './export.js';
+import type { KeyLedger } from './key-ledger.js';
 import { secretsOfServer } from './known-secrets.js';
+import { Reads, type TestWindow } from './reads.js';
 import { MAX_PASSWORDS, TEST_CLIENT } from './recorder.js';
 import type { Redactor } from './redactor.js';
 
@@ -19,8 +32,7 @@ export interface Observed {
   readonly passwords: ReadonlySet<string>;
   readonly startMs: number;
   readonly nowMs: number;
-  /** Nothing is recorded while the report reads the data, which may expire keys. */
-  pause(isPaused: boolean): void;
+  readonly ledger: KeyLedger;
 }
 
 export interface Reported {
@@ -31,21 +43,33 @@ export interface Reported {
   /** Null if commands are not recorded. */
   readonly recorder: Observed | null;
   /** Null for a server whose data is not wanted, such as a replica in a cluster. */
-  readonly run: RunCommand | null;
+  readonly client: InternalClient | null;
 }
 
 /** It keeps no reference to a server, so one that was added can be freed. */
 export class Recording {
   /** The passwords of the servers, and those that clients have sent. */
   readonly passwords = new Set<string>();
+  readonly reads: Reads;
+  private readonly isOfTest: boolean;
+  private readonly hasData: boolean;
   private readonly events = new FairShare<SourcedEvent>(MAX_EVENTS, sizeOf);
   private readonly errors = new ErrorCounts();
-  private keys = new FairShare<RecordedKey>(MAX_DATA_BYTES, bytesOf);
+  private readonly keys: FairShare<RecordedKey>;
   private eventCount = 0;
-  private keyCount = 0;
+  private keyCount: number;
   private hasRecorder = false;
   /** Of the server that was added last. */
   private times = { startMs: 0, endMs: 0, isClockManual: false };
+
+  /** @param earlier - Of the same test. Its data and reads are kept, because a cleanup may have followed. */
+  constructor(test?: TestWindow, earlier?: Recording) {
+    this.isOfTest = test !== undefined;
+    this.hasData = earlier !== undefined;
+    this.reads = earlier?.reads ?? new Reads(test);
+    this.keys = earlier?.keys ?? new FairShare<RecordedKey>(MAX_DATA_BYTES, bytesOf);
+    this.keyCount = earlier?.keyCount ?? 0;
+  }
 
   /**
    * @param server - Its name among servers with separate keyspaces; empty if it is the only one.
@@ -69,10 +93,16 @@ export class Recording {
       endMs: recorders[0]?.nowMs ?? 0,
       isClockManual: nodes[0]?.engine.context.clock.isMovedByHand === true,
     };
+    if (this.hasData) return;
+    this.reads.add(
+      origin,
+      recorders.map(({ ledger }) => ledger),
+    );
     const ranked = events.flatMap((list) => [...list.entries()]).sort(([a], [b]) => a - b);
     const { keys, total } = dataOf(
       nodes,
       ranked.flatMap(([, one]) => [one, ...(one.calls?.byImportance ?? [])]),
+      this.isOfTest ? DATA_MS.ofTest : DATA_MS.other,
     );
     this.keys.add(keys.map((key) => ({ ...key, ...origin })));
     this.keyCount += total;
@@ -99,23 +129,25 @@ export class Recording {
     return shown;
   }
 
-  takeDataOf(earlier: Recording): void {
-    this.keys = earlier.keys;
-    this.keyCount = earlier.keyCount;
-  }
-
   get droppedEvents(): number {
     return this.eventCount - this.events.items.length;
   }
 
-  contents(redactor: Redactor): Omit<Report, 'title' | 'failure'> {
+  /** Yields after each small part of the work. */
+  *contents(redactor: Redactor): Generator<void, Omit<Report, 'title' | 'failure' | 'writtenMs'>> {
     const { groups } = this.errors;
-    const keys = this.keys.items.map((key) => exportKey(key, redactor));
+    const keys = yield* stepwise(this.keys.items.values().map((key) => exportKey(key, redactor)));
+    const events = yield* stepwise(exportEvents(this.events.items, [...groups.keys()], redactor));
+    const { all, written } = this.reads;
+    const hasMiss = all.some(({ type }) => type === 'none');
     return {
       ...this.times,
-      events: this.hasRecorder
-        ? exportEvents(this.events.items, [...groups.keys()], redactor)
-        : null,
+      isOfTest: this.isOfTest,
+      events: this.hasRecorder ? events : null,
+      reads: yield* stepwise(all.values().map((read) => exportRead(read, redactor))),
+      written: yield* stepwise(
+        (hasMiss ? written : []).values().map((key) => exportName(key, redactor)),
+      ),
       errors: [...groups.values()].map((group) => ({
         ...group,
         command: redactor.part(group.command, group.command.length === MAX_COMMAND_BYTES),
@@ -126,6 +158,15 @@ export class Recording {
       droppedKeys: this.keyCount - keys.length,
     };
   }
+}
+
+function* stepwise<Item>(items: Iterable<Item>): Generator<void, Item[]> {
+  const all: Item[] = [];
+  for (const item of items) {
+    all.push(item);
+    yield;
+  }
+  return all;
 }
 
 /** Keeps the start of each of several lists. The longest are truncated first, so a busy server cannot displace the others. */
@@ -168,40 +209,39 @@ function isRouting(event: Recorded['event']): boolean {
   );
 }
 
-/** Events may name millions of keys that no longer exist. */
-const MAX_TRIED_KEYS = 50_000;
+/** For how long the keys of the events are read, and then the others. Other tests wait for the report of a test. */
+const DATA_MS = { ofTest: { used: 100, rest: 10 }, other: { used: 2000, rest: 2000 } };
 
-/** The keys of these events come first, so that they are there if the room is not enough for all. */
+/** The keys of these events come first, so that they are there if the room or the time is not enough for all. */
 function dataOf(
   servers: readonly Reported[],
   events: readonly Recorded[],
+  limitMs: typeof DATA_MS.other,
 ): { keys: RecordedKey[]; total: number } {
   const reader = new DataReader();
-  const readable = servers.flatMap(({ run, ...server }) =>
-    run === null ? [] : [{ ...server, run }],
-  );
-  const pause = (isPaused: boolean) => {
-    for (const { recorder } of servers) recorder?.pause(isPaused);
+  const forEachDatabase = (ms: number, visit: (peek: Peek, database: Database) => void): void => {
+    const readable = servers.filter(({ client }) => client !== null);
+    for (const { client, engine } of readable) {
+      const { keyspace } = engine.context;
+      const used = keyspace.databases.filter(({ keys }) => keys.size > 0);
+      for (const database of used) {
+        const peek: Peek = (...args) => (client as InternalClient).peek(database.id, args);
+        reader.allow(ms / readable.length / used.length);
+        withData(engine, () => unobserved(keyspace, () => visit(peek, database)));
+      }
+    }
   };
-  const tried = new Set<string>();
+  forEachDatabase(limitMs.used, (peek, database) => {
+    for (const { event } of events)
+      for (const key of event.db === database.id ? event.keys : []) {
+        if (reader.isFull) return;
+        reader.add(peek, database, key);
+      }
+  });
   let total = 0;
-  pause(true);
-  try {
-    for (const { event } of events) {
-      for (const key of event.keys) {
-        if (tried.size >= MAX_TRIED_KEYS || tried.has(`${event.db} ${key}`)) continue;
-        tried.add(`${event.db} ${key}`);
-        for (const { run } of readable) reader.add(run, event.db, key);
-      }
-    }
-    for (const { engine, run } of readable) {
-      for (const database of engine.context.keyspace.databases) {
-        if (countVisibleKeys(database) > 0) reader.addAll(run, database.id);
-        total += countVisibleKeys(database);
-      }
-    }
-  } finally {
-    pause(false);
-  }
+  forEachDatabase(limitMs.rest, (peek, database) => {
+    reader.addAll(peek, database);
+    total += countVisibleKeys(database);
+  });
   return { keys: reader.keys, total: Math.max(total, reader.keys.length) };
 }

@@ -11,6 +11,7 @@ import type { Secret } from './known-secrets.js';
 import { secretsInText } from './secret-values.js';
 import { tokensIn } from './tokens.js';
 import { type Match, RUN_BYTES, ValueIndex } from './value-index.js';
+import { piecesOf } from './wording.js';
 
 /** The end of a truncated text is dropped, because it may be the start of a secret that no rule can recognize. */
 export const CUT_BYTES = 32;
@@ -21,18 +22,38 @@ const MESSAGE_PACK = /^[\x80-\x9f\xdc-\xdf]/;
 /** In base64, a shorter value would match by chance. */
 const MIN_ENCODED_BYTES = 6;
 
+/** A value of more words may be a passphrase. */
+const MAX_NAME_WORDS = 2;
+/** No byte string has it. */
+const BLANK = '\u2400';
+/** A part of the project's directory, and perhaps of a path in it. */
+const IN_PROJECT = /^\u2400+([/\\][a-z_./\\-]*)?$/;
+
+/** `name` is the whole of a short setting. */
+type Wording = 'secret' | 'name' | 'harmless';
+
 /** Secrets and texts are byte strings. */
 export class Redactor {
   private readonly index = new ValueIndex();
   /** Variables may share a run, so a whole value is looked up first. */
   private readonly origins = new Map<string, string>();
   private readonly marks = new Map<string, string>();
+  /** The forms of the values, and whether each is certain to be a secret. */
+  private readonly values = new Map<string, boolean>();
+  private readonly judged = new Map<string, Wording>();
+  private readonly project: string;
+  private isTitle = false;
 
-  constructor(secrets: Iterable<Secret>) {
-    for (const [secret, origin] of secrets) {
-      if (this.origins.has(secret)) continue;
-      this.origins.set(secret, origin);
-      for (const form of formsOf(secret)) this.index.add(form, origin);
+  /** @param project - Its directory, which may have a generated name. */
+  constructor(secrets: Iterable<Secret>, project = '') {
+    this.project = byteString(project);
+    for (const [secret, origin, isCertain] of secrets) {
+      if (!this.origins.has(secret)) this.origins.set(secret, origin);
+      else if (!isCertain) continue;
+      for (const form of formsOf(secret)) {
+        this.index.add(form, origin);
+        this.values.set(form, isCertain || this.values.get(form) === true);
+      }
     }
   }
 
@@ -42,7 +63,7 @@ export class Redactor {
   part(text: string, isCut: boolean): string {
     const limit = isCut ? Math.max(0, text.length - CUT_BYTES) : text.length;
     let [result, end] = ['', 0];
-    for (const [from, to, origin] of this.find(text, !MESSAGE_PACK.test(text))) {
+    for (const [from, to, origin] of this.find(text, !MESSAGE_PACK.test(text), isCut)) {
       if (from >= limit) break;
       result += text.slice(end, from) + this.markOf(text.slice(from, to), origin);
       end = to;
@@ -55,9 +76,18 @@ export class Redactor {
     return fromByteString(this.part(byteString(text), isCut));
   }
 
+  /** A title often has the name of a queue or service, which is also a setting. */
+  title(text: string, isCut: boolean): string {
+    this.isTitle = true;
+    const shown = this.text(text, isCut);
+    this.isTitle = false;
+    return shown;
+  }
+
   /** Keeps RESP valid, by writing each element again. The reply may be truncated anywhere. */
   reply(reply: string, isCut: boolean): string {
-    if (this.find(reply, false).length === 0) return isCut ? reply.slice(0, -CUT_BYTES) : reply;
+    if (this.find(reply, false, isCut).length === 0)
+      return isCut ? reply.slice(0, -CUT_BYTES) : reply;
     const stream = new ReplyStream();
     stream.add(Buffer.from(reply, 'latin1'));
     let [result, text] = ['', ''];
@@ -83,9 +113,9 @@ export class Redactor {
   }
 
   /** In order, and without overlaps. */
-  private find(text: string, hasWords: boolean): Match[] {
+  private find(text: string, hasWords: boolean, isCut = false): Match[] {
     const plain = unescaped(text);
-    const escaped = plain === text ? [] : this.index.find(plain, hasWords);
+    const escaped = plain === text ? [] : this.findKnown(plain, hasWords, isCut);
     if (escaped.length > 0) {
       const origins = new Int32Array(2 * plain.length);
       unescaped(text, origins);
@@ -95,9 +125,9 @@ export class Redactor {
       }
     }
     const gzipAt = text.indexOf(GZIP);
-    const unnamed = [...tokensIn(text), ...secretsInText(text, false)];
+    const unnamed = [...tokensIn(this.withoutProject(text)), ...secretsInText(text, false)];
     if (gzipAt >= 0) unnamed.push([gzipAt, text.length]);
-    const matches = this.index.find(text, hasWords).concat(
+    const matches = this.findKnown(text, hasWords, isCut).concat(
       escaped,
       unnamed.map(([from, to]): Match => [from, to, '']),
     );
@@ -113,6 +143,47 @@ export class Redactor {
     return merged;
   }
 
+  private findKnown(text: string, hasWords: boolean, isCut: boolean): Match[] {
+    const matches = this.index.find(text, hasWords);
+    const rest = matches.length === 0 ? text : this.withoutProject(text);
+    return matches.filter(([from, to, , isWording]) => {
+      const part = text.slice(from, to);
+      const isInProject =
+        rest !== text && rest[from] === BLANK && IN_PROJECT.test(rest.slice(from, to));
+      if (isInProject && this.values.get(part) !== true) return false;
+      if (!isWording) return true;
+      if (to === text.length ? isCut : /^(\.\.\.|\xe2\x80\xa6)/.test(text.slice(to, to + 3)))
+        return true;
+      const wording = this.judged.getOrInsertComputed(part, () => this.judge(part));
+      return wording === 'secret' || (wording === 'name' && !this.isTitle);
+    });
+  }
+
+  /** @param part - Words, which other texts may share with a value. */
+  private judge(part: string): Wording {
+    let wording: Wording = 'harmless';
+    const words = piecesOf(part).length;
+    for (const [value, isCertain] of this.values) {
+      if (value.length < RUN_BYTES) continue;
+      if (part.includes(value)) {
+        if (isCertain || piecesOf(value).length > MAX_NAME_WORDS || /\d{6}/.test(value))
+          return 'secret';
+        wording = 'name';
+      }
+      const isMuch = words > 1 || 2 * part.length > value.length;
+      if (isCertain && isMuch && (value.includes(part) || overlaps(part, value))) return 'secret';
+    }
+    return wording;
+  }
+
+  /** Keeps the offsets. */
+  private withoutProject(text: string): string {
+    const { project } = this;
+    return project.length < RUN_BYTES
+      ? text
+      : text.replaceAll(project, BLANK.repeat(project.length));
+  }
+
   private markOf(hidden: string, origin: string): string {
     let mark = this.marks.get(hidden);
     if (mark === undefined) {
@@ -124,6 +195,15 @@ export class Redactor {
     }
     return mark;
   }
+}
+
+/** Whether they share more than a run, which a single word seldom has. */
+function overlaps(part: string, value: string): boolean {
+  for (let at = 0; at + RUN_BYTES < part.length; at++) {
+    const run = part.slice(at, at + RUN_BYTES + 1);
+    if (value.includes(run) && piecesOf(run).length > 1) return true;
+  }
+  return false;
 }
 
 const MARKS: Partial<Record<ReplyElement['type'], string>> = {

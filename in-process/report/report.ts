@@ -1,20 +1,19 @@
 /** Writes the report of a test: the console's page, with a recording in place of a connection. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { performance } from 'node:perf_hooks';
 import { stripVTControlCharacters } from 'node:util';
 import type { ReportOptions } from '../../api/index.js';
 import type { Report } from '../../console/data/setup.js';
 import { A_STRING, check, checkOptions } from '../../runtime/checks.js';
 import { withOwnErrors } from '../../runtime/own-error.js';
+import { elapsedNow } from '../../runtime/true-timers.js';
 import { Page } from '../../server/http/page.js';
 import { type Variable, variablesOfFiles } from './env-file-values.js';
 import { isWorthHiding, type Secret, secretsOfVariables } from './known-secrets.js';
 import { Recording, type Reported } from './recording.js';
 import { Redactor } from './redactor.js';
 import { withoutEchoedPasswords } from './secrets.js';
-
-/** A path, or a function that makes one from the title without its secrets. */
-type ReportPath = string | ((title: string) => string);
 
 /** Returns the absolute path. */
 export function writeReport(
@@ -29,38 +28,55 @@ export function writeReport(
   });
   const recording = new Recording();
   recording.add('', servers);
-  return writeRecording(path, recording, options);
+  const steps = render(recording, options, []);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  const { html } = step.value;
+  return withOwnErrors(() => {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, html);
+    return resolve(path);
+  });
 }
 
 /**
+ * Yields after each small part of the work.
+ *
  * @param environments - Those of the tests, if they ran in other processes or realms.
- * @returns The absolute path.
+ * @returns The page, and the title without its secrets.
  */
-export function writeRecording(
-  path: ReportPath,
+export function* render(
   recording: Recording,
   options: ReportOptions,
-  environments: readonly NodeJS.ProcessEnv[] = [],
-): string {
+  environments: readonly NodeJS.ProcessEnv[],
+  writer?: string,
+): Generator<void, { html: string; title: string }> {
   const { error, title = 'Report' } = options;
   const variables = [process.env, ...environments].flatMap((env) =>
     Object.entries(env).map(([name, value = '']): Variable => [name, value]),
   );
-  const redactor = new Redactor([
-    ...[...recording.passwords].filter(isWorthHiding).map((password): Secret => [password, '']),
-    ...secretsOfVariables([...variables, ...variablesOfFiles()]),
-  ]);
+  const project = process.cwd();
+  const secrets = [
+    ...[...recording.passwords]
+      .filter(isWorthHiding)
+      .map((password): Secret => [password, '', true]),
+    ...secretsOfVariables([...variables, ...variablesOfFiles()], project),
+  ];
+  yield;
+  const redactor = new Redactor(secrets, project);
+  yield;
   const report: Report = {
-    title: shownText(title, redactor),
-    failure: error === undefined ? null : shownText(messageOf(error), redactor).trim(),
-    ...recording.contents(redactor),
+    ...(writer !== undefined && { writer }),
+    writtenMs: Math.round(performance.timeOrigin + elapsedNow()),
+    title: shownText(title, (text, isCut) => redactor.title(text, isCut)),
+    failure:
+      error === undefined
+        ? null
+        : shownText(messageOf(error), (text, isCut) => redactor.text(text, isCut)).trim(),
+    ...(yield* recording.contents(redactor)),
   };
-  return withOwnErrors(() => {
-    const file = typeof path === 'string' ? path : path(report.title);
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, new Page().saved({ report }));
-    return resolve(file);
-  });
+  yield;
+  return { html: new Page().saved({ report }), title: report.title };
 }
 
 function messageOf(error: unknown): string {
@@ -69,19 +85,23 @@ function messageOf(error: unknown): string {
 }
 
 const MAX_TEXT_LENGTH = 20_000;
-/** A relative path with a line number. */
-const PLACE = /(?<![^\s('"])([^\s:('"/\\][^\s:'"]{0,300}\.\w{1,5})(?::\d{1,6}){1,2}(?![^\s)'",:])/g;
+/** Other files may be named after a token, as those of sessions and uploads are. */
+const SOURCE = /\.[cm]?[jt]sx?$/;
+/** A path with an extension, or its URL, and perhaps a line number. */
+const PLACE =
+  /(?<![^\s('"])(?:file:\/\/)?((?:[a-z]:(?=\\))?[^\s:('"][^\s:'"]{0,300}\.\w{1,5})(?::\d{1,6}){0,2}(?![^\s)'",:])/gi;
 
-/** A place in a file that exists stays readable, although a variable such as `npm_lifecycle_script` may name the file. */
-function shownText(written: string, redactor: Redactor): string {
+/** The name of a file that exists stays readable, although a variable such as `npm_lifecycle_script` may have it. */
+function shownText(written: string, redacted: (text: string, isCut: boolean) => string): string {
   // Runners write for a terminal, with colors and progress lines.
   const whole = stripVTControlCharacters(written).replace(/\r\n?/g, '\n');
   const text = withoutEchoedPasswords(whole.slice(0, MAX_TEXT_LENGTH));
   let [result, end] = ['', 0];
   for (const { 0: place, 1: file = '', index } of text.matchAll(PLACE)) {
-    if (!existsSync(file)) continue;
-    result += redactor.text(text.slice(end, index)) + place;
+    const isSource = place.endsWith(file) ? SOURCE.test(file) : true;
+    if (!isSource || !existsSync(file)) continue;
+    result += redacted(text.slice(end, index), false) + place;
     end = index + place.length;
   }
-  return result + redactor.text(text.slice(end), whole.length > MAX_TEXT_LENGTH);
+  return result + redacted(text.slice(end), whole.length > MAX_TEXT_LENGTH);
 }

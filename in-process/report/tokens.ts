@@ -48,7 +48,7 @@ function hasOddPart(run: string): boolean {
   return odd > limit;
 }
 
-function oddPairs(run: string, start: number, end: number): number {
+export function oddPairs(run: string, start: number, end: number): number {
   let odd = 0;
   for (let at = start + 1; at < end; at++) odd += Number(isOdd(run, at));
   return odd;

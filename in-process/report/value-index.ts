@@ -1,4 +1,5 @@
 /** Finds any number of known values in a byte string, in one pass. */
+import { oddBytesBefore } from './wording.js';
 
 /** A value of this length is found by each of its runs of this length, so nothing needs to understand its format. */
 export const RUN_BYTES = 12;
@@ -10,11 +11,13 @@ const FACTOR = 0x01000193;
 /** What the byte that leaves a run has been multiplied by. */
 const LEAVING = Array.from({ length: RUN_BYTES }).reduce<number>((n) => Math.imul(n, FACTOR), 1);
 
-export type Match = [start: number, end: number, origin: string];
+/** `isWording`: all of its runs read as words, numbers or a path, in each value that has them. */
+export type Match = [start: number, end: number, origin: string, isWording?: boolean];
 
 export class ValueIndex {
   /** The runs and the shorter values. */
   private readonly origins = new Map<string, string>();
+  private readonly oddRuns = new Set<string>();
   /** Whether a run may have this rolling hash. */
   private readonly hasHash = new Uint8Array(1 << FILTER_BITS);
   /** By their first two bytes, the lengths of the shorter values as a set of bits. */
@@ -29,12 +32,14 @@ export class ValueIndex {
       const pair = (value.charCodeAt(0) << 8) | value.charCodeAt(1);
       lengths[pair] = (lengths[pair] as number) | (1 << value.length);
     }
-    const bytes = Buffer.from(value, 'latin1');
+    const [bytes, oddBytes] = [Buffer.from(value, 'latin1'), oddBytesBefore(value)];
     for (let [end, hash] = [1, 0]; end <= value.length; end++) {
       hash = roll(hash, bytes, end);
       const run = end < RUN_BYTES ? '' : value.slice(end - RUN_BYTES, end);
       // Indentation is in any text.
-      if (/^[ \t\r\n]*$/.test(run) || origins.has(run)) continue;
+      if (/^[ \t\r\n]*$/.test(run)) continue;
+      if (oddBytes[end] !== oddBytes[end - RUN_BYTES]) this.oddRuns.add(run);
+      if (origins.has(run)) continue;
       origins.set(run, origin);
       hasHash[slotOf(hash)] = 1;
     }
@@ -51,12 +56,14 @@ export class ValueIndex {
     for (let end = 1; end <= bytes.length; end++) {
       hash = roll(hash, bytes, end);
       if (hasHash[slotOf(hash)] === 1 && end >= RUN_BYTES) {
-        const origin = origins.get(text.slice(end - RUN_BYTES, end));
+        const found = text.slice(end - RUN_BYTES, end);
+        const origin = origins.get(found);
         if (origin !== undefined && run?.[1] === end - 1) run[1] = end;
         else if (origin !== undefined) {
-          run = [end - RUN_BYTES, end, origin];
+          run = [end - RUN_BYTES, end, origin, true];
           matches.push(run);
         }
+        if (run !== undefined && this.oddRuns.has(found)) run[3] = false;
       }
       pair = ((pair << 8) | (bytes[end - 1] as number)) & 0xffff;
       const wanted = lengths[pair] as number;

@@ -1,10 +1,15 @@
 /** Observes what a client's requests and replies alone do not show. Only the recorder of reports sets one. */
+import type { Call } from '../../datatypes/command/call.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import type { Request } from '../../protocol/request.js';
+import type { CommandEntry } from '../command-table/table.js';
 import type { Client } from './state/client.js';
 
 /** Arguments are valid only during the call. */
 export interface Tracer {
+  /** A command is about to run, also one of a transaction or script. `performed` follows. */
+  performs(call: Call, client: Client, entry: CommandEntry): void;
+  performed(client: Client): void;
   /**
    * The client's latest request has an error, of the kind that INFO errorstats counts.
    *

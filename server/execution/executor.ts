@@ -195,7 +195,8 @@ export class Executor implements CommandRunner {
     if (!entry.arityFits(request.argc) || request.maxWireBytes >= SHORT_REQUEST_BYTES) return false;
     if (client.transaction?.isOpen && (entry.isNoMulti || entry.runsInMulti)) return false;
     if (this.fastPathClient !== client) {
-      if (this.timing.isExact || !this.gate.allowsFastPath(client)) return false;
+      const isWatched = this.timing.isExact || this.clients.tracer !== null;
+      if (isWatched || !this.gate.allowsFastPath(client)) return false;
       this.fastPathClient = client;
       this.isLimited =
         this.access.isLimited(client) ||
@@ -484,8 +485,10 @@ export class Executor implements CommandRunner {
   private perform(call: ClientCall, entry: CommandEntry, replyStart: number): void {
     const { tracking } = this.parts;
     const dirtyBefore = this.effects.dirty;
+    const { tracer } = this.clients;
     this.running = entry;
     try {
+      tracer?.performs(call, call.client, entry);
       entry.run(call);
       if (this.effects.propagatesResults) propagateResults(call, entry, dirtyBefore);
       if (entry.isTracked && tracking.clientCount > 0) {
@@ -494,6 +497,7 @@ export class Executor implements CommandRunner {
     } catch (error) {
       this.failed(call, entry, error, replyStart, dirtyBefore);
     }
+    tracer?.performed(call.client);
   }
 
   close(call: ClientCall, entry: CommandEntry, start: CallStart): void {

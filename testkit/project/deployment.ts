@@ -104,7 +104,7 @@ export class Deployment {
     return [
       ...nodes.map((node, i) => ({
         ...node.reported(`node ${i}`),
-        ...(node !== primary && { run: null }),
+        ...(node !== primary && { client: null }),
       })),
       ...sentinels.map((sentinel, i) => sentinel.reported(`sentinel ${i}`)),
     ];

@@ -47,7 +47,7 @@ t.test('another worker appears only where it touches the keys of the test', asyn
     files,
   );
   t.strictSame(names, ['victim.html']);
-  t.match(output, /the reports of the failed tests are in file:\S+\/reports\n$/);
+  t.match(output, /the reports of the failed tests:\n {2}file:\S+\/reports\/victim.html\n$/);
   t.strictSame(commandsOf(reports[0]), [
     'own: set cart full',
     'own: lpush first 1',

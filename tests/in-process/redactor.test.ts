@@ -11,7 +11,7 @@ import { secretsOfVariables } from '../../in-process/report/known-secrets.js';
 import { Redactor } from '../../in-process/report/redactor.js';
 import { ROOT } from '../helpers/packed.js';
 
-const redactorOf = (secrets) => new Redactor(secrets.map((secret) => [secret, '']));
+const redactorOf = (secrets) => new Redactor(secrets.map((secret) => [secret, '', true]));
 const redactorFor = (env) => new Redactor(secretsOfVariables(Object.entries(env)));
 const plainMarks = (text) => text.replace(/\(\w+ #\d+\)/g, '#');
 const runsOf = (text) => [...text.slice(11)].map((_, i) => text.slice(i, i + 12));
@@ -37,11 +37,39 @@ t.test('the secrets of applications are hidden, whole and apart, except stand-in
   );
 });
 
-t.test('no run of 12 bytes of a value is shown, whatever its name', async (t) => {
-  const values = [...VARIABLES.map(({ value }) => value), 'ripple velvet canyon oyster'];
+t.test('no run of 12 bytes of a generated value is shown, whatever its name', async (t) => {
+  const values = ['hex', 'base64', 'base64url'].flatMap((encoding) =>
+    Array.from({ length: 300 }, (_, i) => createHash('sha256').update(`${i}`).digest(encoding)),
+  );
   const redactor = redactorFor(Object.fromEntries(values.map((value, i) => [`V${i}`, value])));
   const shown = values.flatMap(runsOf).filter((run) => redactor.text(`x${run}y`).includes(run));
-  t.strictSame(shown, []);
+  t.ok(shown.length <= 3, 'except the few that happen to be words and numbers');
+});
+
+t.test('words, numbers and paths are hidden only as a whole value', async (t) => {
+  const project = '/tmp/tmp.Zq81Xk2LmB7w/subscription-service';
+  const env = {
+    PWD: project,
+    npm_package_json: `${project}/package.json`,
+    npm_package_name: 'subscription-service',
+    QUEUE_NAME: 'notifications',
+    MAIL_FROM: 'noreply@example.com',
+    REDIS_URL: 'redis://redis-1.cache.internal:6379',
+    BUILD: 'nightly-1700000000123',
+    PHRASE: 'ripple velvet canyon oyster',
+    JWT_SECRET: 'test-application-secret-for-checkout',
+    COOKIE_KEYS: 'correcthorsebattery,anotherstaplephrase',
+  };
+  const redactor = new Redactor(secretsOfVariables(Object.entries(env), project), project);
+  const texts = [
+    `subscription:42 notification:42 ada@example.com redis-1 1700000000123 ${project}/src`,
+    'subscription-service:1 x-application:1 velvet canyon',
+    '«notifications»:42 «noreply@example.com» «ripple velvet canyon oyster»',
+    "'«ripple velvet ca»...' «secret-for-checkout» «correcthorsebattery»",
+  ];
+  for (const text of texts)
+    t.equal(plainMarks(redactor.text(text.replace(/[«»]/g, ''))), text.replace(/«.*?»/g, '#'));
+  t.equal(plainMarks(redactor.title(`notifications > ${env.PHRASE}`, false)), 'notifications > #');
 });
 
 t.test('short settings that are words or numbers stay', async (t) => {
