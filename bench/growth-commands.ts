@@ -31,7 +31,12 @@ async function send(wire: WireConnection, template: string, size: number, first 
 }
 
 /** The CPU µs of each row: the lowest of several batches, which excludes compilation and garbage collection. */
-async function costsOf(server: MeasuredServer, scenario: Scenario, size: number, rounds: number) {
+export async function costsOf(
+  server: MeasuredServer,
+  scenario: Scenario,
+  size: number,
+  rounds: number,
+) {
   const { blocked, fill, finish, rows, setup } = scenario;
   const wire = await connect(server.port);
   await send(wire, 'FLUSHALL SYNC', size);
@@ -69,7 +74,7 @@ async function cpuMicros(wire: WireConnection): Promise<number> {
   return [...times].reduce((sum, [, seconds]) => sum + 1e6 * Number(seconds), 0);
 }
 
-function printRow(cells: readonly string[], template: string): void {
+export function printRow(cells: readonly string[], template: string): void {
   console.log(`${cells.map((cell) => cell.padStart(12)).join('')}   ${template}`);
 }
 

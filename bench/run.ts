@@ -16,6 +16,7 @@ import { interfaces } from './interfaces/interfaces.js';
 import { largeValues } from './large-values.js';
 import { latency } from './latency.js';
 import { limitedUser } from './limited-user.js';
+import { limits } from './limits.js';
 import { longPipelines } from './long-pipelines.js';
 import { memoryPerKey } from './memory-per-key.js';
 import { modules } from './modules.js';
@@ -47,6 +48,7 @@ const BENCHMARKS = {
   'memory-per-key': memoryPerKey,
   'growth-commands': growthCommands,
   'growth-cost': growthCost,
+  limits,
   latency,
   pauses,
   snapshot,

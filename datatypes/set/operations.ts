@@ -7,13 +7,12 @@ import { type Command, command } from '../command/command.js';
 import { readLimit, readPositive } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { NONE } from '../store/arena.js';
+import type { Dict } from '../store/dict.js';
+import { ElementBatch } from '../store/dict-segment.js';
 import type { MemberVisitor } from '../store/encodings/member-table.js';
 import { Encoding, Type } from '../store/entry.js';
 import { replyMember, replyMembers } from './reply.js';
 import { type SetValue, SetValues } from './value.js';
-
-/** Members that SINTERCARD examines between two checks of its limit. */
-const MEMBERS_PER_SCAN = 128;
 
 const sinter = command(
   {
@@ -29,17 +28,9 @@ const sinter = command(
     summary: 'Computes the intersection of sets.',
   },
   (call) => {
-    const { reply } = call;
     const sets = readExistingSets(call, 1, call.argc);
-    if (sets === null) return reply.set(0);
-    const header = reply.defer();
-    const write = replyMember(reply);
-    let count = 0;
-    intersect(sets, (bytes, start, end, block, hash) => {
-      write(bytes, start, end, block, hash);
-      count++;
-    });
-    reply.resolveSet(header, count);
+    if (sets === null) return call.reply.set(0);
+    replyVisited(call, (visit) => intersect(sets, visit));
   },
   { takesFastPath: true },
 );
@@ -96,7 +87,7 @@ const sintercard = command(
     const count = readKeyCount(call);
     const limit = readLimit(call, 2 + count);
     const sets = readExistingSets(call, 2, 2 + count);
-    call.reply.integer(sets === null ? 0 : countCommon(sets, limit));
+    call.reply.integer(sets === null ? 0 : countCommon(call, sets, limit));
   },
   { takesFastPath: true },
 );
@@ -108,20 +99,23 @@ function readKeyCount(call: Call): number {
   return count;
 }
 
-function countCommon(sets: readonly SetValue[], limit: number): number {
+function countCommon({ keyspace }: Call, sets: readonly SetValue[], limit: number): number {
   const [smallest, ...others] = bySize(sets) as [SetValue, ...SetValue[]];
+  if (smallest.dict !== null && others.every(({ dict }) => dict !== null))
+    return smallest.dict.countShared(
+      others.map(({ dict }) => dict as Dict),
+      keyspace.singleton(ElementBatch),
+      limit,
+    );
+  // One of them is small, and the smallest is no larger.
   let count = 0;
-  if (smallest.encoding === Encoding.intset || limit >= smallest.size) {
-    smallest.forEachCompared(others, true, () => count++);
-    return Math.min(count, limit);
-  }
-  let cursor = 0;
-  do {
-    cursor = smallest.scan(cursor, MEMBERS_PER_SCAN, (bytes, start, end, _block, hash) => {
-      if (count < limit && inAll(others, bytes, start, end, hash)) count++;
-    });
-  } while (cursor !== 0 && count < limit);
-  return count;
+  smallest.forEachCompared(
+    others,
+    true,
+    () => count++,
+    () => count >= limit,
+  );
+  return Math.min(count, limit);
 }
 
 const sunion = command(
@@ -169,7 +163,14 @@ const sdiff = command(
     complexity: 'O(N) for N members in all sets together.',
     summary: 'Returns the members of the first set that are in none of the others.',
   },
-  (call) => replyResult(call, difference(call, readSets(call, 1), false)),
+  (call) => {
+    const sets = readSets(call, 1);
+    const [first, ...rest] = sets;
+    const others = rest.filter((set) => set !== null);
+    if (!first || !prefersLookups(first, others))
+      return replyResult(call, difference(call, sets, false));
+    replyVisited(call, (visit) => first.forEachCompared(bySize(others).reverse(), false, visit));
+  },
   { takesFastPath: true },
 );
 
@@ -211,17 +212,6 @@ function readExistingSets(call: Call, from: number, to: number): SetValue[] | nu
 
 function bySize(sets: readonly SetValue[]): SetValue[] {
   return [...sets].sort((one, other) => one.size - other.size);
-}
-
-function inAll(
-  sets: readonly SetValue[],
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-  hash: number,
-): boolean {
-  for (const set of sets) if (!set.has(bytes, start, end, hash)) return false;
-  return true;
 }
 
 /** A visitor that adds each member to `result`. Only a result that is not stored may share the members' blocks. */
@@ -283,12 +273,11 @@ function union(call: Call, sets: readonly (SetValue | null)[], stored: boolean):
  */
 function difference(call: Call, sets: readonly (SetValue | null)[], stored: boolean): SetValue {
   const [first, ...rest] = sets;
-  const result = beginResult(call, sets, stored, first?.size ?? 0);
   const others = rest.filter((set) => set !== null);
-  if (!first || others.some((other) => other.value === first.value)) return result;
-  const lookups = Math.floor((first.size * (others.length + 1)) / 2);
-  const removals = others.reduce((sum, set) => sum + set.size, first.size);
-  if (lookups <= removals) {
+  if (!first || others.some((other) => other.value === first.value))
+    return beginResult(call, sets, stored, 0);
+  const result = beginResult(call, sets, stored, first.size);
+  if (prefersLookups(first, others)) {
     const largestFirst = bySize(others).reverse();
     first.forEachCompared(largestFirst, false, addTo(result, stored));
     return result;
@@ -301,6 +290,25 @@ function difference(call: Call, sets: readonly (SetValue | null)[], stored: bool
     });
   }
   return result;
+}
+
+/** False also if `first` is among the others. */
+function prefersLookups(first: SetValue, others: readonly SetValue[]): boolean {
+  const lookups = Math.floor((first.size * (others.length + 1)) / 2);
+  const removals = others.reduce((sum, set) => sum + set.size, first.size);
+  return lookups <= removals && others.every(({ value }) => value !== first.value);
+}
+
+/** Replies with a set of the members that `find` visits. */
+function replyVisited({ reply }: Call, find: (visit: MemberVisitor) => void): void {
+  const header = reply.defer();
+  const write = replyMember(reply);
+  let count = 0;
+  find((bytes, start, end, block, hash) => {
+    write(bytes, start, end, block, hash);
+    count++;
+  });
+  reply.resolveSet(header, count);
 }
 
 /** Replies with a set that has no entry, and frees it. */

@@ -15,6 +15,7 @@ import type { Database } from '../keyspace/database.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import { ViewPool } from '../keyspace/view-pool.js';
 import { NONE, type Ref } from '../store/arena.js';
+import type { Dict } from '../store/dict.js';
 import { ElementBatch } from '../store/dict-segment.js';
 import { Intset } from '../store/encodings/intset.js';
 import { Listpack } from '../store/encodings/listpack.js';
@@ -216,43 +217,49 @@ export class SetValue {
     return found !== 0;
   }
 
-  /** Visits every member. The visitor must not change the set. */
-  forEach(visit: MemberVisitor): void {
+  /** Visits every member. The visitor must not change the set. @param isDone - Ends the walk of a packed set. */
+  forEach(visit: MemberVisitor, isDone?: () => boolean): void {
     if (this.encoding === Encoding.hashtable) this.members.forEach(visit);
     else if (this.encoding === Encoding.intset) {
       const { intset } = this;
-      for (let i = 0; i < intset.count; i++) this.showInteger(i, visit);
+      for (let i = 0; i < intset.count && !isDone?.(); i++) this.showInteger(i, visit);
     } else {
       const { listpack } = this;
-      for (let p = listpack.first(); p !== 0; p = listpack.next(p)) this.showElement(p, visit);
+      for (let p = listpack.first(); p !== 0 && !isDone?.(); p = listpack.next(p))
+        this.showElement(p, visit);
     }
   }
 
+  /** Null for an intset or listpack. */
+  get dict(): Dict | null {
+    return this.encoding === Encoding.hashtable ? this.members.table : null;
+  }
+
   /** Visits the members that all of `others` have too or, when `shared` is false, that none of them has. */
-  forEachCompared(others: readonly SetValue[], shared: boolean, visit: MemberVisitor): void {
+  forEachCompared(
+    others: readonly SetValue[],
+    shared: boolean,
+    visit: MemberVisitor,
+    isDone?: () => boolean,
+  ): void {
+    const { dict } = this;
     if (this.encoding !== Encoding.intset) {
+      const rest = dict === null ? others : others.filter((other) => other.dict === null);
       const compare: MemberVisitor = (bytes, start, end, block, hash) => {
-        for (const other of others) if (other.has(bytes, start, end, hash) !== shared) return;
+        for (const other of rest) if (other.has(bytes, start, end, hash) !== shared) return;
         visit(bytes, start, end, block, hash);
       };
-      const [first] = others;
-      if (
-        shared &&
-        this.encoding === Encoding.hashtable &&
-        first?.encoding === Encoding.hashtable
-      ) {
-        this.members.forEachCandidate(
-          first.members,
-          this.keyspace.singleton(ElementBatch),
-          compare,
-        );
-      } else this.forEach(compare);
-      return;
+      if (dict === null) return this.forEach(compare, isDone);
+      const batch = this.keyspace.singleton(ElementBatch);
+      return dict.forEachBatch(batch, () => {
+        for (const other of others) other.dict?.filter(batch, dict, shared);
+        this.members.visitBatch(batch, rest.length === 0 ? visit : compare);
+      });
     }
     // Integers are compared as such: only those that are visited become text.
     const { intset } = this;
     const { count } = intset;
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < count && !isDone?.(); i++) {
       let fits = true;
       for (let n = 0; n < others.length && fits; n++) {
         fits = others[n]?.hasInteger(intset, i) === shared;

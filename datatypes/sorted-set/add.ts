@@ -1,5 +1,6 @@
 /** ZADD and ZINCRBY. */
 
+import { fewNumbers } from '../../protocol/bytes/byte-views.js';
 import {
   SCORE_NOT_A_NUMBER,
   ZADD_CONDITIONS,
@@ -13,6 +14,7 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readDouble } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
+import { ScoredBatch } from '../store/encodings/scored-batch.js';
 import { Encoding, Type } from '../store/entry.js';
 import { LargeSortedSet } from './large.js';
 import { PackedSortedSet } from './packed.js';
@@ -74,6 +76,9 @@ function readScore(call: Call, i: number): number {
   return readDouble(call, i, NOT_A_FLOAT);
 }
 
+/** A batch copies the listpack. */
+const MAX_BATCH_BYTES = 1 << 20;
+
 export interface ZaddOutcome {
   added: number;
   updated: number;
@@ -84,11 +89,14 @@ export interface ZaddOutcome {
 /** Adds or updates the members of a request. All scores are validated before the first member is added. */
 export function addMembers(call: Call, request: ZaddRequest): ZaddOutcome {
   const { given, firstAt, stride } = request;
-  for (let i = firstAt; i < call.argc; i += stride) request.readScore(call, i);
   const outcome: ZaddOutcome = { added: 0, updated: 0, score: NaN };
   const { keyspace } = call;
   // Like Valkey, which chooses the encoding by all pairs, even those that change nothing.
   const pairs = (call.argc - firstAt) / stride;
+  const first = request.readScore(call, firstAt);
+  const scores = pairs === 1 ? null : fewNumbers(Float64Array, pairs).fill(first, 0, 1);
+  for (let n = 1; scores !== null && n < pairs; n++)
+    scores[n] = request.readScore(call, firstAt + n * stride);
   const longest = longestMember(call, request);
   let ref = call.writeAs(1, Type.zset);
   const isNew = ref === NONE;
@@ -99,9 +107,19 @@ export function addMembers(call: Call, request: ZaddRequest): ZaddOutcome {
     set = enlarge(keyspace, ref, set);
   }
   try {
-    for (let i = firstAt; i < call.argc; i += stride) {
-      set = addMember(call, ref, set, i, request, outcome);
+    let n = 0;
+    if (
+      set instanceof PackedSortedSet &&
+      ScoredBatch.suits(set.size, pairs) &&
+      set.byteLength + pairs * longest < MAX_BATCH_BYTES
+    ) {
+      const batch = keyspace.singleton(ScoredBatch).open(set, call.buffer, pairs);
+      for (; n < pairs && mayBePacked(keyspace, batch.size + 1, 0); n++)
+        addMember(call, ref, batch, firstAt + n * stride, scores?.[n] ?? first, request, outcome);
+      batch.finish();
     }
+    for (; n < pairs; n++)
+      set = addMember(call, ref, set, firstAt + n * stride, scores?.[n] ?? first, request, outcome);
     if (isNew && set instanceof PackedSortedSet) set.trim();
   } finally {
     writeBack(call.db, ref, set);
@@ -136,27 +154,30 @@ function addEmptySet(call: Call, firstAt: number, isPacked: boolean): Ref {
 }
 
 /** Adds or updates the member of the pair or triple at argument `i`. Returns the set, which may have been converted. */
-function addMember(
+function addMember<Target extends SortedSet | ScoredBatch>(
   call: Call,
   ref: Ref,
-  set: SortedSet,
+  set: Target,
   i: number,
-  { given, stride, readScore }: ZaddRequest,
+  wanted: number,
+  { given, stride }: ZaddRequest,
   outcome: ZaddOutcome,
-): SortedSet {
+): Target | SortedSet {
   const { nx, xx, gt, lt, incr } = ZaddOption;
   const { buffer, keyspace } = call;
   const memberAt = i + stride - 1;
   const start = call.start(memberAt);
   const end = call.end(memberAt);
-  let score = readScore(call, i);
+  let score = wanted;
   outcome.score = NaN;
   const current = set.find(buffer, start, end);
   if (Number.isNaN(current)) {
     if ((given & xx) !== 0) return set;
     outcome.added++;
     outcome.score = score;
-    const target = insertMember(keyspace, ref, set, buffer, start, end, score);
+    let target: Target | SortedSet = set;
+    if (set instanceof ScoredBatch) set.rescore(buffer, start, end, score);
+    else target = insertMember(keyspace, ref, set as SortedSet, buffer, start, end, score);
     if (Object.is(score, -0)) propagateNegativeZero(call, target, i);
     return target;
   }
@@ -174,7 +195,7 @@ function addMember(
 }
 
 /** A listpack stores the -0 of argument `i` as 0, and the set may have another encoding on a replica. */
-function propagateNegativeZero({ effects, keyspace }: Call, set: SortedSet, i: number): void {
+function propagateNegativeZero({ effects, keyspace }: Call, set: object, i: number): void {
   if (!effects.propagates) return;
   if (!(set instanceof LargeSortedSet)) effects.propagateArgumentAs(i, '0');
   else if (!effects.propagatesResults) effects.propagatesResults = fitsListpack(keyspace, set);

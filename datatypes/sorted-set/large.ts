@@ -139,14 +139,24 @@ export class LargeSortedSet extends Collection implements SortedSet {
     });
   }
 
-  /** Fills the empty Dict with some members of `other`. They are selected first, so that its size can be reserved. */
-  selectInDict(other: LargeSortedSet, batch: ElementBatch, scoreOf: MemberSelector): void {
+  /**
+   * Fills the empty Dict with some members of `other`. They are selected first, so that its size can be reserved.
+   *
+   * @param narrow - May remove members from the batch before `scoreOf` sees them.
+   */
+  selectInDict(
+    other: LargeSortedSet,
+    batch: ElementBatch,
+    scoreOf: MemberSelector,
+    narrow: (source: Dict) => void,
+  ): void {
     const { arena, elements } = this;
     const refs = fewNumbers(Uint32Array, other.size);
     const hashes = fewNumbers(Uint32Array, other.size);
     const scores = fewNumbers(Float64Array, other.size);
     let count = 0;
     other.dict.forEachBatch(batch, () => {
+      narrow(other.dict);
       for (let i = 0; i < batch.count; i++) arena.readAhead(batch.refs[i] as Ref);
       for (let i = 0; i < batch.count; i++) {
         const ref = batch.refs[i] as Ref;

@@ -4,9 +4,11 @@ import type { Call } from '../command/call.js';
 import { HeapBytes } from '../heap.js';
 import { type SetValue, SetValues } from '../set/value.js';
 import { NONE } from '../store/arena.js';
+import type { Dict } from '../store/dict.js';
 import { UNKNOWN_HASH } from '../store/encodings/member-table.js';
 import { Type } from '../store/entry.js';
 import { LargeSortedSet } from './large.js';
+import type { ScoredMemberVisitor } from './sorted-set.js';
 import { openSortedSet } from './value.js';
 
 /** `hash` is the member's, or UNKNOWN_HASH. */
@@ -22,12 +24,18 @@ export interface Operand {
   readonly size: number;
   /** The score of member `bytes[start, end)`; NaN when it does not exist. */
   find(bytes: Uint8Array, start: number, end: number, hash: number): number;
-  each(visit: OperandVisitor): void;
+  /** @param isDone - Ends the walk of a packed input. The visitor then gets no scores. */
+  each(visit: OperandVisitor, isDone?: () => boolean): void;
+  /** The table of a large set or sorted set. */
+  readonly dict: Dict | null;
   /** The input itself, if it is a large sorted set with its own scores. */
   readonly large?: LargeSortedSet | null;
 }
 
-const NO_MEMBERS: Operand = { size: 0, find: () => NaN, each: () => {} };
+/** The members that a walk visits before it first asks whether it is done. Each further step doubles. */
+const FIRST_STEP = 4;
+
+const NO_MEMBERS: Operand = { size: 0, dict: null, find: () => NaN, each: () => {} };
 
 /**
  * The set or sorted set of the key in argument `i`; empty when the key is missing.
@@ -47,10 +55,14 @@ export function readInput(call: Call, i: number, n: number): Operand {
   return {
     size: set.size,
     find: (bytes, start, end, hash) => set.find(bytes, start, end, hash),
-    each: (visit) =>
-      set.walk(0, set.size, false, (bytes, start, end, score) =>
-        visit(bytes, start, end, score, UNKNOWN_HASH),
-      ),
+    each(visit, isDone) {
+      const show: ScoredMemberVisitor = (bytes, start, end, score) =>
+        visit(bytes, start, end, score, UNKNOWN_HASH);
+      if (isDone === undefined) return set.walk(0, set.size, false, show);
+      for (let rank = 0; rank < set.size && !isDone(); rank = 2 * rank + FIRST_STEP)
+        set.walk(rank, rank + FIRST_STEP, false, show, false);
+    },
+    dict: set instanceof LargeSortedSet ? set.table : null,
     large: set instanceof LargeSortedSet ? set : null,
   };
 }
@@ -58,11 +70,12 @@ export function readInput(call: Call, i: number, n: number): Operand {
 function inputOfSet(set: SetValue): Operand {
   return {
     size: set.size,
+    dict: set.dict,
     find: (bytes, start, end, hash) => (set.has(bytes, start, end, hash) ? 1 : NaN),
-    each: (visit) =>
+    each: (visit, isDone) =>
       set.forEach((bytes, start, end, _block, hash) => {
         visit(bytes, start, end, 1, hash);
-      }),
+      }, isDone),
   };
 }
 
@@ -70,6 +83,7 @@ function inputOfSet(set: SetValue): Operand {
 export function unscored(input: Operand): Operand {
   return {
     size: input.size,
+    dict: input.dict,
     find: (bytes, start, end, hash) =>
       Number.isNaN(input.find(bytes, start, end, hash)) ? NaN : 1,
     each: (visit) =>

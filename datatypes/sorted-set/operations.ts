@@ -8,6 +8,7 @@ import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
 import { readDouble, readLimit } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
+import type { Dict } from '../store/dict.js';
 import { ElementBatch } from '../store/dict-segment.js';
 import type { LargeSortedSet, MemberSelector } from './large.js';
 import { type Operand, readInput, unscored } from './operation-inputs.js';
@@ -138,8 +139,9 @@ function select(
   input: Operand,
   batch: ElementBatch,
   scoreOf: MemberSelector,
+  narrow: (source: Dict) => void,
 ): void {
-  if (input.large) return result.selectInDict(input.large, batch, scoreOf);
+  if (input.large) return result.selectInDict(input.large, batch, scoreOf, narrow);
   input.each((bytes, start, end, own, hash) => {
     const score = scoreOf(bytes, start, end, own, hash);
     if (Number.isNaN(score) || !Number.isNaN(result.find(bytes, start, end, hash))) return;
@@ -150,27 +152,44 @@ function select(
 function intersect(result: LargeSortedSet, combination: Combination): void {
   const [first, ...others] = bySize(combination);
   if (first === undefined) return;
-  select(result, first.input, combination.batch, (bytes, start, end, own, hash) => {
-    let score = notNaN(own * first.weight);
-    for (const { input, weight } of others) {
-      const other = input.find(bytes, start, end, hash);
-      if (Number.isNaN(other)) return NaN;
-      const weighted = other * weight;
-      if (Number.isNaN(weighted)) combination.hasNaN = true;
-      score = combination.aggregate(score, combination.keepsNaN ? weighted : notNaN(weighted));
-    }
-    return score;
-  });
+  select(
+    result,
+    first.input,
+    combination.batch,
+    (bytes, start, end, own, hash) => {
+      let score = notNaN(own * first.weight);
+      for (const { input, weight } of others) {
+        const other = input.find(bytes, start, end, hash);
+        if (Number.isNaN(other)) return NaN;
+        const weighted = other * weight;
+        if (Number.isNaN(weighted)) combination.hasNaN = true;
+        score = combination.aggregate(score, combination.keepsNaN ? weighted : notNaN(weighted));
+      }
+      return score;
+    },
+    (source) => others[0]?.input.dict?.filter(combination.batch, source, true),
+  );
 }
 
 function subtract(result: LargeSortedSet, { batch, inputs }: Combination): void {
   const [first, ...others] = inputs;
   if (first === undefined) return;
-  select(result, first.input, batch, (bytes, start, end, score, hash) => {
-    for (const { input } of others)
-      if (!Number.isNaN(input.find(bytes, start, end, hash))) return NaN;
-    return score;
-  });
+  const head = first.input.large?.head;
+  if (head !== undefined && others.some(({ input }) => input.large?.head === head)) return;
+  const rest = others.filter(({ input }) => !first.input.large || input.dict === null);
+  select(
+    result,
+    first.input,
+    batch,
+    (bytes, start, end, score, hash) => {
+      for (const { input } of rest)
+        if (!Number.isNaN(input.find(bytes, start, end, hash))) return NaN;
+      return score;
+    },
+    (source) => {
+      for (const { input } of others) input.dict?.filter(batch, source, false);
+    },
+  );
 }
 
 const OPERATIONS = { union: unite, inter: intersect, diff: subtract } as const;
@@ -369,19 +388,29 @@ const zintercard = command(
   (call) => {
     const inputs = readInputs(call, 1, 'zintercard');
     const limit = readLimit(call, 2 + inputs.length);
-    call.reply.integer(countShared(inputs, limit));
+    call.reply.integer(countShared(call, inputs, limit));
   },
 );
 
 /** The number of members that all inputs share, counted up to `limit`. */
-function countShared(inputs: readonly Operand[], limit: number): number {
+function countShared({ keyspace }: Call, inputs: readonly Operand[], limit: number): number {
   const [first, ...others] = [...inputs].sort((one, other) => one.size - other.size);
+  if (first?.dict && others.every(({ dict }) => dict !== null))
+    return first.dict.countShared(
+      others.map(({ dict }) => dict as Dict),
+      keyspace.singleton(ElementBatch),
+      limit,
+    );
+  // One of them is small, and the first is no larger.
   let count = 0;
-  first?.each((bytes, start, end, _score, hash) => {
-    if (count >= limit) return;
-    for (const input of others) if (Number.isNaN(input.find(bytes, start, end, hash))) return;
-    count++;
-  });
+  first?.each(
+    (bytes, start, end, _score, hash) => {
+      if (count >= limit) return;
+      for (const input of others) if (Number.isNaN(input.find(bytes, start, end, hash))) return;
+      count++;
+    },
+    () => count >= limit,
+  );
   return count;
 }
 

@@ -231,7 +231,7 @@ export class PackedSortedSet implements SortedSet {
   }
 
   /** The score at `p`. An invalid one, from an untrusted payload, is parsed up to its first wrong character. */
-  private scoreAt(p: number): number {
+  scoreAt(p: number): number {
     const { listpack } = this;
     listpack.read(p);
     if (listpack.isInteger) return listpack.integer;

@@ -51,6 +51,8 @@ import {
 } from './dict-segment.js';
 import { blockBytesFor } from './size-classes.js';
 
+const NEVER_DONE = (): boolean => false;
+
 /** The number of words that a table's state takes. All 0 is an empty table. */
 export const DICT_STATE_WORDS = 3;
 const SIZE = 0;
@@ -231,9 +233,12 @@ export class DictDirectory {
     return (index >>> (this.depth - depth)) * 2 ** (32 - depth);
   }
 
-  protected eachSegment(visit: (segment: Ref, words: Int32Array, base: number) => void): void {
+  protected eachSegment(
+    visit: (segment: Ref, words: Int32Array, base: number) => void,
+    isDone = NEVER_DONE,
+  ): void {
     const { depth } = this;
-    for (let index = 0; index < 2 ** depth;) {
+    for (let index = 0; index < 2 ** depth && !isDone();) {
       const segment = this.segmentAt(index);
       if (segment === NONE) return;
       const words = this.arena.words[segment >>> 16]!;

@@ -220,12 +220,17 @@ export function eachElement(
 }
 
 const BATCH_SLOTS = 256;
+const MIN_BATCH_SLOTS = 16;
 
 /** Some elements of a table, with their hashes. A loop over them is several times faster than a call for each. */
 export class ElementBatch {
   readonly refs = new Uint32Array(BATCH_SLOTS);
   readonly hashes = new Uint32Array(BATCH_SLOTS);
+  /** For `Dict.filter`: the element of the other table. */
+  readonly matches = new Uint32Array(BATCH_SLOTS);
   count = 0;
+  /** A visitor lowers it by what it has found. The walk ends at 0, and reads little more than it needs. */
+  wanted = Number.POSITIVE_INFINITY;
 }
 
 /** Fills `batch` with the elements of a segment, some at a time, and calls `visit` each time. */
@@ -237,9 +242,10 @@ export function eachBatch(
 ): void {
   const { refs, hashes } = batch;
   const stop = end(words, base);
-  for (let at = base + FIRST_SLOT; at < stop;) {
+  for (let at = base + FIRST_SLOT; at < stop && batch.wanted > 0;) {
+    const slots = batch.wanted < BATCH_SLOTS / 2 ? 2 * batch.wanted + MIN_BATCH_SLOTS : BATCH_SLOTS;
     let count = 0;
-    for (const next = Math.min(at + 2 * BATCH_SLOTS, stop); at < next; at += 2) {
+    for (const next = Math.min(at + 2 * Math.min(slots, BATCH_SLOTS), stop); at < next; at += 2) {
       const ref = words[at + 1]!;
       hashes[count] = words[at]!;
       refs[count] = ref;

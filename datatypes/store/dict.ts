@@ -69,6 +69,8 @@ export interface KeyLayout {
 
 /** The size of the block with the state of a crowd's table. */
 const CROWD_BYTES = 16;
+/** The slots of a table up to this size are probably in the processor's cache. */
+const CACHED_ELEMENTS = 20_000;
 
 export class Dict extends DictDirectory {
   /** How many elements were removed so far: a reference found earlier may be to a block of another use. */
@@ -156,12 +158,31 @@ export class Dict extends DictDirectory {
 
   /** False if no element has this hash. Unlike `find`, it needs no key. */
   mayHaveHash(hash: number): boolean {
-    if (this.crowds !== 0) return true;
-    const segment = this.entries[this.entryFor(hash)]!;
-    if (segment === NONE) return false;
+    return this.crowds !== 0 || this.firstWith(hash) !== NONE;
+  }
+
+  /** Ignores crowds. */
+  private firstWith(hash: number): Ref {
+    const { entries } = this;
+    const entry = this.entryFor(hash);
+    const segment = entries[entry]!;
+    if (segment === NONE) return NONE;
     const words = this.arena.words[segment >>> 16]!;
     const base = (segment & 0xffff) << 2;
-    return firstFrom(hash, words, homeIn(words, base, hash), endOf(words, base)) !== NONE;
+    const depth = depthOfEntry(entries, entry);
+    const slots = slotsAtDepth(depth, words, base);
+    return firstFrom(hash, words, slotAt(base, homeOf(hash, depth, slots)), slotAt(base, slots));
+  }
+
+  /** Reads the slot at which a search begins. The table must not be empty. */
+  private homeWord(hash: number): number {
+    const { entries } = this;
+    const entry = this.entryFor(hash);
+    const segment = entries[entry]!;
+    const words = this.arena.words[segment >>> 16]!;
+    const base = (segment & 0xffff) << 2;
+    const depth = depthOfEntry(entries, entry);
+    return words[slotAt(base, homeOf(hash, depth, slotsAtDepth(depth, words, base)))]!;
   }
 
   /** As `find`, but works out the hash itself. */
@@ -462,14 +483,70 @@ export class Dict extends DictDirectory {
   }
 
   /** As `forEach`, but puts the elements in `batch`, some for each call of `visit`. */
-  forEachBatch(batch: ElementBatch, visit: () => void): void {
-    this.eachSegment((_segment, words, base) => eachBatch(words, base, batch, visit));
-    this.eachCrowd((crowd) =>
-      crowd.forEachBatch(batch, () => {
-        for (let i = 0; i < batch.count; i++) batch.hashes[i] = this.hashOf(batch.refs[i]!);
-        visit();
-      }),
+  forEachBatch(batch: ElementBatch, visit: () => void, wanted = Number.POSITIVE_INFINITY): void {
+    batch.wanted = wanted;
+    this.eachSegment(
+      (_segment, words, base) => eachBatch(words, base, batch, visit),
+      () => batch.wanted <= 0,
     );
+    this.eachCrowd((crowd) =>
+      crowd.forEachBatch(
+        batch,
+        () => {
+          for (let i = 0; i < batch.count; i++) batch.hashes[i] = this.hashOf(batch.refs[i]!);
+          visit();
+        },
+        batch.wanted,
+      ),
+    );
+  }
+
+  /**
+   * Keeps those elements of a batch from `source` whose keys this table has or, unless `isShared`, does not have. Each
+   * step is done for the whole batch, so that its cache misses overlap. An element whose hash decides is not read.
+   */
+  filter(batch: ElementBatch, source: Dict, isShared: boolean): void {
+    const { arena } = this;
+    const { count, hashes, matches, refs } = batch;
+    if (this.size > CACHED_ELEMENTS)
+      for (let i = 0; i < count; i++) matches[i] = this.homeWord(hashes[i]!);
+    for (let i = 0; i < count; i++) matches[i] = this.firstWith(hashes[i]!);
+    for (let i = 0; i < count; i++) {
+      const match = matches[i]!;
+      arena.readAhead(match);
+      arena.readAhead(match === NONE ? NONE : refs[i]!);
+    }
+    let kept = 0;
+    for (let i = 0; i < count; i++) {
+      const [ref, hash] = [refs[i]!, hashes[i]!];
+      let match = matches[i]!;
+      if (match !== NONE || this.crowds !== 0) {
+        const bytes = arena.bytes[ref >>> 16]!;
+        const start = ((ref & 0xffff) << 4) + source.keyOffset;
+        const end = start + arena.words[ref >>> 16]![((ref & 0xffff) << 2) + source.lengthWord]!;
+        if (match === NONE || !this.hasKey(match, bytes, start, end))
+          match = this.find(hash, bytes, start, end);
+      }
+      if ((match !== NONE) !== isShared) continue;
+      refs[kept] = ref;
+      hashes[kept] = hash;
+      matches[kept++] = match;
+    }
+    batch.count = kept;
+  }
+
+  /** The number of keys that all of these tables have too, up to `limit`. */
+  countShared(others: readonly Dict[], batch: ElementBatch, limit: number): number {
+    if (others.length === 0) return Math.min(this.size, limit);
+    let count = 0;
+    const visit = () => {
+      for (const other of others) other.filter(batch, this, true);
+      count += batch.count;
+      // While little is found, the batches grow.
+      batch.wanted = count >= limit ? 0 : limit - count + (batch.count === 0 ? batch.wanted : 0);
+    };
+    this.forEachBatch(batch, visit, limit);
+    return Math.min(count, limit);
   }
 
   /** Returns a random element, each with the same probability, or NONE if the table is empty. */

@@ -81,8 +81,10 @@ export function parseLeadingDouble(bytes: Uint8Array, start: number, end: number
   return Number(found.replace(/inf(inity)?/, 'Infinity'));
 }
 
-/** While the digits so far are below this, a double holds one more of them exactly. */
-const EXACT_HEAD_END = 1e14;
+/** While the digits so far are below this, a 32-bit integer holds one more of them. */
+const FIRST_DIGITS_END = 1e8;
+/** With so many more, a double holds them exactly. */
+const MAX_MIDDLE_DIGITS = 6;
 /** The most digits that may follow those. */
 const MAX_TAIL_DIGITS = 4;
 
@@ -94,17 +96,23 @@ const MAX_TAIL_DIGITS = 4;
 export function parseUsualDecimal(bytes: Uint8Array, start: number, end: number): number {
   const negative = start < end && bytes[start] === MINUS;
   const first = negative ? start + 1 : start;
-  let head = 0;
+  let leading = 0;
+  let middle = 0;
+  let middleDigits = 0;
   let tail = 0;
   let tailDigits = 0;
   let pointAt = -1;
   let i = first;
   for (; i < end; i++) {
     const digit = (bytes[i] as number) - ZERO;
-    if (digit === POINT - ZERO && pointAt === -1) pointAt = i;
-    else if (digit < 0 || digit > 9) break;
-    else if (head < EXACT_HEAD_END) head = head * 10 + digit;
-    else if (tailDigits++ < MAX_TAIL_DIGITS) tail = tail * 10 + digit;
+    if (digit >>> 0 > 9) {
+      if (digit !== POINT - ZERO || pointAt !== -1) break;
+      pointAt = i;
+    } else if (leading < FIRST_DIGITS_END) leading = (leading * 10 + digit) | 0;
+    else if (middleDigits < MAX_MIDDLE_DIGITS) {
+      middle = (middle * 10 + digit) | 0;
+      middleDigits++;
+    } else if (tailDigits++ < MAX_TAIL_DIGITS) tail = (tail * 10 + digit) | 0;
     else return NaN;
   }
   if (i - first === (pointAt === -1 ? 0 : 1)) return NaN;
@@ -112,6 +120,7 @@ export function parseUsualDecimal(bytes: Uint8Array, start: number, end: number)
     (pointAt === -1 ? 0 : i - pointAt - 1) - (i < end ? exponentAt(bytes, i, end) : 0);
   if (!(decimals >= 0 && decimals < EXACT_TENS.length)) return NaN;
   const scale = EXACT_TENS[decimals] as number;
+  const head = leading * (EXACT_TENS[middleDigits] as number) + middle;
   // The quotient of two exact numbers is rounded correctly.
   const size = tailDigits === 0 ? head / scale : longQuotient(head, tail, tailDigits, scale);
   return negative ? -size : size;

@@ -453,6 +453,16 @@ export class Listpack extends PackedContents {
     return this.writeChosen(p, NO_BYTES, 0, 0);
   }
 
+  /** As `write`, for whole elements from a `copyTo`. */
+  writeElements(p: number, copy: Uint8Array, from: number, to: number): number {
+    copyBytes(copy, from, to, this.bytes, this.base + p);
+    return p + to - from;
+  }
+
+  copyTo(copy: Uint8Array): void {
+    copyBytes(this.bytes, this.base, this.base + this.byteLength, copy, 0);
+  }
+
   /** Moves the bytes between two positions. */
   shift(from: number, to: number, by: number): void {
     moveBytes(this.bytes, this.base + from + by, this.base + from, this.base + to);

@@ -137,19 +137,10 @@ export class MemberTable extends Collection {
     });
   }
 
-  /** As `forEach`, but skips members whose hash shows that `other` does not have them, without reading them. */
-  forEachCandidate(other: MemberTable, batch: ElementBatch, visit: MemberVisitor): void {
-    const { refs, hashes } = batch;
-    this.members.forEachBatch(batch, () => {
-      let count = 0;
-      for (let i = 0; i < batch.count; i++) {
-        if (!other.members.mayHaveHash(hashes[i]!)) continue;
-        refs[count] = refs[i]!;
-        hashes[count++] = hashes[i]!;
-      }
-      for (let i = 0; i < count; i++) this.arena.readAhead(refs[i]!);
-      for (let i = 0; i < count; i++) this.visitBlock(refs[i]!, visit, hashes[i]!);
-    });
+  /** Visits the members that are in a batch from `table`. */
+  visitBatch({ count, hashes, refs }: ElementBatch, visit: MemberVisitor): void {
+    for (let i = 0; i < count; i++) this.arena.readAhead(refs[i]!);
+    for (let i = 0; i < count; i++) this.visitBlock(refs[i]!, visit, hashes[i]!);
   }
 
   /** Visits about `count` members from `cursor` on: see `Dict.scan`. Returns the next cursor, or 0 at the end. */
