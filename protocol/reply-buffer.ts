@@ -59,6 +59,8 @@ export const BUFFER_BYTES = 128 * 1024;
 const MAX_SPARE_BUFFERS = 8;
 /** Shared bytes and stored values from this size on are sent without a copy. */
 const MIN_REFERENCED_BYTES = 16 * 1024;
+/** Unless they are part of replies that have no more than this together. */
+const MAX_COPIED_BYTES = 65 * 1024;
 /** Up to this length a loop is faster than a native copy. */
 export const SHORT_BYTES = 64;
 
@@ -270,6 +272,14 @@ export class ReplyBuffer {
   protected addCopy(bytes: Uint8Array, start: number, end: number): void {
     this.closeBuffer();
     this.addPart({ bytes: copied(bytes, start, end) });
+  }
+
+  /** One write from one buffer costs less than parts do. This applies only to the default of `minReferencedBytes`. */
+  protected prefersCopy(length: number): boolean {
+    return (
+      this.minReferencedBytes === MIN_REFERENCED_BYTES &&
+      this.pendingBytes + length <= MAX_COPIED_BYTES
+    );
   }
 
   /** Refers to a stored value, `bytes[start, end)` in arena block `block`, which is kept until it is written. */

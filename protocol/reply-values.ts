@@ -107,7 +107,8 @@ export class ReplyValueWriter extends ReplyBuffer {
     const length = end - start;
     if (length < LONG_COPY_BYTES)
       return this.shortBulk(this.holder.views[block >>> 16] as DataView, start, length);
-    if (length < this.minReferencedBytes) return this.bulk(bytes, start, end);
+    if (length < this.minReferencedBytes || this.prefersCopy(length))
+      return this.bulk(bytes, start, end);
     this.header(Mark.bulk, length);
     this.refer(block, bytes, start, end);
     this.crlf();

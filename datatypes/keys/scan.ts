@@ -4,7 +4,7 @@
  * A cursor is a 32-bit position in the order of hashes (see Dict), at which the next call continues.
  */
 
-import { globMatch } from '../../protocol/bytes/glob.js';
+import { globMatch, literalEnd } from '../../protocol/bytes/glob.js';
 import { parseLenientUint64 } from '../../protocol/bytes/numbers.js';
 import { REPEATED_SLOT, SLOT_OUT_OF_RANGE } from '../../protocol/refusals/cluster-commands.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
@@ -178,9 +178,23 @@ export function replyKeys(
 ): void {
   const found: Ref[] = [];
   const expired: Ref[] = [];
+  const { arena, entries } = call.keyspace;
+  const { matchAt, type } = options;
+  const { buffer } = call;
+  const [from, to] = [call.start(matchAt), call.end(matchAt)];
+  // Most keys differ in the last byte before the first wildcard, or are shorter.
+  const prefix = matchAt === 0 ? 0 : literalEnd(buffer, from, to) - from;
+  const probe = buffer[from + prefix - 1];
   const next = scanSome((ref) => {
+    if (type !== -1 && entries.type(ref) !== type) return;
+    if (matchAt !== 0) {
+      const page = arena.bytes[ref >>> 16] as Uint8Array;
+      const [start, length] = [entries.keyStart(ref), entries.keyLength(ref)];
+      if (prefix > 0 && (length < prefix || page[start + prefix - 1] !== probe)) return;
+      if (!globMatch(buffer, from, to, page, start, start + length, false)) return;
+    }
     call.heap.reserve(HeapBytes.slot);
-    if (fitsScan(call, options, ref)) (call.db.isExpired(ref) ? expired : found).push(ref);
+    (call.db.isExpired(ref) ? expired : found).push(ref);
   });
   call.reply.array(2);
   call.reply.text(next);
@@ -192,13 +206,4 @@ export function replyKeys(
   if (call.keyspace.onExpiry !== OnExpiry.remove || expired.length === 0) return;
   call.effects.propagateSeparately();
   for (const ref of expired) call.db.expire(call.db.hashOf(ref), ref);
-}
-
-function fitsScan(call: Call, options: ScanOptions, ref: Ref): boolean {
-  const { arena, entries } = call.keyspace;
-  if (options.type !== -1 && entries.type(ref) !== options.type) return false;
-  if (options.matchAt === 0) return true;
-  const start = entries.keyStart(ref);
-  const page = arena.bytes[ref >>> 16] as Uint8Array;
-  return matchesPattern(call, options, page, start, start + entries.keyLength(ref));
 }

@@ -13,7 +13,9 @@ import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { readDouble } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
+import { ElementBatch } from '../store/dict-segment.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
+import { UNKNOWN_HASH } from '../store/encodings/member-table.js';
 import { ScoredBatch } from '../store/encodings/scored-batch.js';
 import { Encoding, Type } from '../store/entry.js';
 import { LargeSortedSet } from './large.js';
@@ -78,6 +80,8 @@ function readScore(call: Call, i: number): number {
 
 /** A batch copies the listpack. */
 const MAX_BATCH_BYTES = 1 << 20;
+const MIN_READ_AHEAD = 4;
+const MAX_READ_AHEAD = 64;
 
 export interface ZaddOutcome {
   added: number;
@@ -118,6 +122,10 @@ export function addMembers(call: Call, request: ZaddRequest): ZaddOutcome {
         addMember(call, ref, batch, firstAt + n * stride, scores?.[n] ?? first, request, outcome);
       batch.finish();
     }
+    if (set instanceof LargeSortedSet && pairs >= MIN_READ_AHEAD) {
+      addToLarge(call, ref, set, scores as Float64Array, request, outcome);
+      n = pairs;
+    }
     for (; n < pairs; n++)
       set = addMember(call, ref, set, firstAt + n * stride, scores?.[n] ?? first, request, outcome);
     if (isNew && set instanceof PackedSortedSet) set.trim();
@@ -125,6 +133,39 @@ export function addMembers(call: Call, request: ZaddRequest): ZaddOutcome {
     writeBack(call.db, ref, set);
   }
   return outcome;
+}
+
+/** Looks up several members at a time, so that their cache misses overlap. */
+function addToLarge(
+  call: Call,
+  ref: Ref,
+  set: LargeSortedSet,
+  scores: Float64Array,
+  request: ZaddRequest,
+  outcome: ZaddOutcome,
+): void {
+  const { buffer, keyspace } = call;
+  const { firstAt, stride } = request;
+  const batch = keyspace.singleton(ElementBatch);
+  for (let from = 0; from < scores.length; from += batch.count) {
+    batch.count = Math.min(MAX_READ_AHEAD, scores.length - from);
+    for (let n = 0; n < batch.count; n++) {
+      const at = firstAt + (from + n + 1) * stride - 1;
+      keyspace.hash.hashInto(batch.hashes, n, buffer, call.start(at), call.end(at));
+    }
+    set.table.readMatches(batch, true);
+    for (let n = 0; n < batch.count; n++)
+      addMember(
+        call,
+        ref,
+        set,
+        firstAt + (from + n) * stride,
+        scores[from + n] as number,
+        request,
+        outcome,
+        batch.hashes[n],
+      );
+  }
 }
 
 /** The length of the longest member of a request, in bytes. */
@@ -162,6 +203,7 @@ function addMember<Target extends SortedSet | ScoredBatch>(
   wanted: number,
   { given, stride }: ZaddRequest,
   outcome: ZaddOutcome,
+  hash = UNKNOWN_HASH,
 ): Target | SortedSet {
   const { nx, xx, gt, lt, incr } = ZaddOption;
   const { buffer, keyspace } = call;
@@ -170,7 +212,7 @@ function addMember<Target extends SortedSet | ScoredBatch>(
   const end = call.end(memberAt);
   let score = wanted;
   outcome.score = NaN;
-  const current = set.find(buffer, start, end);
+  const current = set.find(buffer, start, end, hash);
   if (Number.isNaN(current)) {
     if ((given & xx) !== 0) return set;
     outcome.added++;

@@ -37,7 +37,7 @@ import {
   checkSegment,
   crowdWord,
   depthOf,
-  type ElementBatch,
+  ElementBatch,
   eachBatch,
   eachElement,
   endOf,
@@ -80,6 +80,8 @@ export class Dict extends DictDirectory {
   /** The element to which `find` compares first, for this hash. */
   private hintHash = NaN;
   private hintRef: Ref = NONE;
+
+  private scanned: ElementBatch | null = null;
 
   private readonly layout: KeyLayout;
   private readonly hash: HashFunction;
@@ -454,7 +456,10 @@ export class Dict extends DictDirectory {
         last = next - 1;
       }
       const stop = endOf(words, base);
-      const start = homeIn(words, base, from);
+      const isWhole = from === range && count - seen > slotsOf(words, base);
+      // `last` matters only once the count is reached.
+      if (isWhole) seen += this.visitSegment(words, base, visit);
+      const start = isWhole ? stop : homeIn(words, base, from);
       for (let at = start, read = start; at < stop; at += 2) {
         // About two of three slots are in use.
         if (at === read)
@@ -470,6 +475,26 @@ export class Dict extends DictDirectory {
       from = next;
     }
     return 0;
+  }
+
+  /** Faster than a loop over the slots, which cannot predict the empty ones. Returns the number of elements. */
+  private visitSegment(
+    words: Int32Array,
+    base: number,
+    visit: (ref: Ref, hash: number) => void,
+  ): number {
+    const { arena } = this;
+    this.scanned ??= new ElementBatch();
+    const batch = this.scanned;
+    const { hashes, refs } = batch;
+    let visited = 0;
+    eachBatch(words, base, batch, () => {
+      const { count } = batch;
+      for (let i = 0; i < count; i++) arena.readAhead(refs[i]!);
+      for (let i = 0; i < count; i++) visit(refs[i]!, hashes[i]!);
+      visited += count;
+    });
+    return visited;
   }
 
   /** Visits all elements, in the order of their hashes but for crowds. The visitor must not change the table. */
@@ -502,20 +527,27 @@ export class Dict extends DictDirectory {
   }
 
   /**
+   * Sets the `matches` of a batch to the first elements with its hashes, and reads them.
+   *
+   * @param isCold - Whether the slots are probably not in the processor's cache.
+   */
+  readMatches({ count, hashes, matches }: ElementBatch, isCold: boolean): void {
+    const { arena } = this;
+    if (isCold && this.size > 0)
+      for (let i = 0; i < count; i++) matches[i] = this.homeWord(hashes[i]!);
+    for (let i = 0; i < count; i++) matches[i] = this.firstWith(hashes[i]!);
+    for (let i = 0; i < count; i++) arena.readAhead(matches[i]!);
+  }
+
+  /**
    * Keeps those elements of a batch from `source` whose keys this table has or, unless `isShared`, does not have. Each
    * step is done for the whole batch, so that its cache misses overlap. An element whose hash decides is not read.
    */
   filter(batch: ElementBatch, source: Dict, isShared: boolean): void {
     const { arena } = this;
     const { count, hashes, matches, refs } = batch;
-    if (this.size > CACHED_ELEMENTS)
-      for (let i = 0; i < count; i++) matches[i] = this.homeWord(hashes[i]!);
-    for (let i = 0; i < count; i++) matches[i] = this.firstWith(hashes[i]!);
-    for (let i = 0; i < count; i++) {
-      const match = matches[i]!;
-      arena.readAhead(match);
-      arena.readAhead(match === NONE ? NONE : refs[i]!);
-    }
+    this.readMatches(batch, this.size > CACHED_ELEMENTS);
+    for (let i = 0; i < count; i++) arena.readAhead(matches[i] === NONE ? NONE : refs[i]!);
     let kept = 0;
     for (let i = 0; i < count; i++) {
       const [ref, hash] = [refs[i]!, hashes[i]!];

@@ -33,6 +33,7 @@ const TLS_RECORD_BYTES = 16 * 1024;
 const FEW_CONNECTIONS = 128;
 /** The heap that a connection takes, with its client. */
 const CONNECTION_BYTES = 8192;
+const MAX_YOUNG_SOCKETS = 64;
 
 /** Other threads, which read and write connections in place of this one. */
 export interface ServingThreads {
@@ -104,12 +105,15 @@ export class Connections {
   private readonly longReads = new LongReads();
   /** Number of open connections, those in `handshakes` among them. */
   private count = 0;
+  /** Keep-alive takes four system calls, so it waits for the next cycle. Many connections have closed by then. */
+  private readonly young: net.Socket[] = [];
   /** Connections whose TLS handshake is under way. */
   private readonly handshakes = new Set<{ destroy(): void }>();
 
   constructor(context: ServerContext, parts: ConnectionsParts) {
     this.context = context;
     this.parts = parts;
+    context.cron.every('keep-alive', () => this.startKeepAlive());
   }
 
   /** Lets a client in. @param path - The path of the Unix socket that it came to; empty for TCP. */
@@ -353,8 +357,14 @@ export class Connections {
     socket.on('end', () => this.ended(client));
     socket.on('error', (error) => this.failed(client, tlsErrorText(error)));
     socket.on('close', () => this.forget(client));
-    if (!client.transport?.isUnixSocket) keepAlive(socket, this.context.config.values.tcpKeepalive);
     socket.resume();
+    if (client.transport?.isUnixSocket) return;
+    if (this.young.push(socket) === MAX_YOUNG_SOCKETS) this.startKeepAlive();
+  }
+
+  private startKeepAlive(): void {
+    for (const socket of this.young.splice(0))
+      if (!socket.destroyed) keepAlive(socket, this.context.config.values.tcpKeepalive);
   }
 
   private ended(client: Client): void {

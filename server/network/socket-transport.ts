@@ -33,13 +33,13 @@ export class SocketTransport implements Transport {
   readonly isSocket = true;
   readonly isSecure: boolean = false;
   readonly remoteAddress: string;
-  readonly localAddress: string;
   readonly remoteIp: string;
   readonly socketPath: string;
   readonly fileDescriptor: number;
   readonly isUnixSocket: boolean;
   readonly socket: net.Socket;
   private readonly resumeClient: (client: Client) => void;
+  private local: string | undefined;
   private waitingWrites = 0;
   /** Short replies that follow all that waits in the stream. */
   private joined: GrowingBytes | null = null;
@@ -57,13 +57,18 @@ export class SocketTransport implements Transport {
     if (this.isUnixSocket) {
       // Valkey formats the path `PATH:0` like an IPv6 address with a port.
       this.remoteAddress = `[${path}:0]:0`;
-      this.localAddress = this.remoteAddress;
+      this.local = this.remoteAddress;
       this.remoteIp = '';
       return;
     }
     this.remoteIp = socket.remoteAddress ?? '';
     this.remoteAddress = addressText(socket.remoteAddress, socket.remotePort);
-    this.localAddress = addressText(socket.localAddress, socket.localPort);
+  }
+
+  /** Read when it is first needed, which for most connections is never. */
+  get localAddress(): string {
+    this.local ??= addressText(this.socket.localAddress, this.socket.localPort);
+    return this.local;
   }
 
   get unsentBytes(): number {

@@ -77,7 +77,7 @@ export class ScoredBatch {
     return this;
   }
 
-  find(bytes: Uint8Array, start: number, end: number): number {
+  find(bytes: Uint8Array, start: number, end: number, _hash: number): number {
     const { mask, slots } = this;
     for (let slot = hashOf(bytes, start, end) & mask; ; slot = (slot + 1) & mask) {
       const item = slots[slot]! - 1;
