@@ -5,7 +5,6 @@
  * Node has no flock(2), but its SQLite takes the file system's own lock on each platform. The file stays empty, and its
  * holder deletes it. Valkey does not see the lock.
  */
-import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
@@ -26,7 +25,10 @@ const READ = 'SELECT count(*) FROM sqlite_schema';
 const LOCK_NAME = /^\.valkey-ts-(.+)\.lock$/;
 
 function lockPath(directory: string, name: string): string {
-  const safe = /^[\w.-]{1,80}$/.test(name) ? name : hash('sha256', name);
+  // The preset of tests loads this file, and seldom needs that module.
+  const safe = /^[\w.-]{1,80}$/.test(name)
+    ? name
+    : process.getBuiltinModule('node:crypto').hash('sha256', name);
   return join(directory, `.valkey-ts-${safe}.lock`);
 }
 

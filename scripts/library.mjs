@@ -160,9 +160,11 @@ function preferBuiltinModules(name) {
 function bundleLoaders(build, options, define) {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
   const loader = (name) => `testkit/loading/${name}.ts`;
-  const bundle = (entryPoints, first = '') =>
+  const bundle = (entryPoints, first = '', more = {}) =>
     build({
       ...options,
+      ...more,
+      plugins: [onlyWhatIsUsed],
       entryPoints,
       banner: {
         js: `'use strict';\n${BYPASS_MOCKS}${first}${COMMON_JS.banner.js}`,
@@ -179,9 +181,23 @@ function bundleLoaders(build, options, define) {
     }),
     bundle(['built-ins', 'drop-in', 'guard', 'library'].map(loader)),
     bundle([loader('register')], REJECT_BUNDLING),
-    bundle([loader('engine'), loader('project'), 'redirect/preload.ts'], COPY_BUILT_INS),
+    bundle([loader('engine'), loader('project'), 'redirect/preload.ts'], COPY_BUILT_INS, {
+      minifyWhitespace: true,
+      lineLimit: 200,
+    }),
   ]);
 }
+
+/** No source is imported for its effects. Without this promise, esbuild keeps each table that a module builds. */
+const onlyWhatIsUsed = {
+  name: 'only-what-is-used',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\..*\.js$/ }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path.replace(/js$/, 'ts')),
+      sideEffects: false,
+    }));
+  },
+};
 
 /** Leaves imports of an entry point to the core, and adds them to `shared`. */
 function importFromCore(shared) {

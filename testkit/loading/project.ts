@@ -1,9 +1,46 @@
 /** What the guard and the preset need to know of the project. Node's own `require` loads this file once for a thread. */
 
+import { A_CLOCK_NAME } from '../../in-process/data-options.js';
 import type { GuardedProject } from '../../redirect/address-guard.js';
+import { isLocal, mayBeTaken } from '../../redirect/local-servers.js';
+import {
+  addressesIn,
+  DEFAULT_ADDRESS,
+  invalidVariable,
+  isUsualVariable,
+  optionalLogins,
+} from '../../redirect/variables.js';
+import { planAddresses } from '../project/address-plan.js';
+import { besideUp } from '../project/beside-up.js';
 import { EnvFiles } from '../project/env-files.js';
-import { type ProjectVariables, projectVariables, variablesAt } from '../project/file-variables.js';
+import {
+  derivedNames,
+  type ProjectVariables,
+  projectVariables,
+  variablesAt,
+} from '../project/file-variables.js';
+import { namedIn, pointVariables, realIn, unsetIn } from '../project/point-variables.js';
 import { findProjectFile, NO_FILE } from '../project/project-file.js';
+
+export const FOR_PRESET = {
+  A_CLOCK_NAME,
+  addressesIn,
+  besideUp,
+  DEFAULT_ADDRESS,
+  derivedNames,
+  findProjectFile,
+  invalidVariable,
+  isLocal,
+  isUsualVariable,
+  mayBeTaken,
+  NO_FILE,
+  namedIn,
+  optionalLogins,
+  planAddresses,
+  pointVariables,
+  realIn,
+  unsetIn,
+};
 
 export interface Project extends GuardedProject {
   readonly files: EnvFiles;

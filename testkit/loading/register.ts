@@ -1,38 +1,45 @@
 /** `valkey-ts/register`, the preset. It loads the library at the first connection to an address that it serves. */
 
-import { A_CLOCK_NAME } from '../../in-process/data-options.js';
 import type { ValkeyServer } from '../../in-process/index.js';
 import type { UrlLogin } from '../../protocol/connection.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import type { Outside, Preset, PresetService } from '../../redirect/address-guard.js';
 import type { Row } from '../../redirect/address-table.js';
-import { isLocal, mayBeTaken } from '../../redirect/local-servers.js';
 import { type Routes, type ServedAddress, type ServerId, workerId } from '../../redirect/routes.js';
 import { afterNodeTests } from '../../redirect/runners/node-test.js';
-import {
-  addressesIn,
-  DEFAULT_ADDRESS,
-  type Env,
-  invalidVariable,
-  isUsualVariable,
-  type NamedAddress,
-  optionalLogins,
-} from '../../redirect/variables.js';
+import type { Env, NamedAddress } from '../../redirect/variables.js';
 import { EMULATE_VALUES } from '../../server/config/parameters/emulate.js';
-import { planAddresses } from '../project/address-plan.js';
-import { besideUp } from '../project/beside-up.js';
-import { derivedNames } from '../project/file-variables.js';
-import { namedIn, pointVariables, realIn, unsetIn } from '../project/point-variables.js';
-import { findProjectFile, NO_FILE, type ProjectFile } from '../project/project-file.js';
+import type { ProjectFile } from '../project/project-file.js';
 import { watchFileEnd } from './file-end.js';
 import { isLibraryLoaded, library } from './library.js';
-import { IS_MAIN_REALM } from './main-realm.js';
+import { IS_MAIN_REALM, requireOnce } from './main-realm.js';
 import type { Project } from './project.js';
 
 type GuardModule = typeof import('./guard.js');
+type ProjectModule = typeof import('./project.js');
 type PresetModule = typeof import('../preset.js');
 
 const { addressGuard, mochaHooks: ofPreload } = require('./guard.cjs') as GuardModule;
+// jest compiles this file for each test file, but that one only once.
+const {
+  A_CLOCK_NAME,
+  addressesIn,
+  besideUp,
+  DEFAULT_ADDRESS,
+  derivedNames,
+  findProjectFile,
+  invalidVariable,
+  isLocal,
+  isUsualVariable,
+  mayBeTaken,
+  NO_FILE,
+  namedIn,
+  optionalLogins,
+  planAddresses,
+  pointVariables,
+  realIn,
+  unsetIn,
+} = (requireOnce('./project.cjs') as ProjectModule).FOR_PRESET;
 const outside = addressGuard.outside as Outside;
 const project = outside.project as Project;
 const loaded = () => library()['testkit/preset.ts'] as PresetModule;
