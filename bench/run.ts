@@ -32,6 +32,7 @@ import { startUp } from './start-up.js';
 import { suite } from './suite.js';
 import { snapshot, tails } from './tails.js';
 import { threads } from './threads.js';
+import { tools } from './tools.js';
 import { waitingSuite } from './waiting-suite.js';
 
 const BENCHMARKS = {
@@ -63,6 +64,7 @@ const BENCHMARKS = {
   suite,
   'waiting-suite': waitingSuite,
   interfaces,
+  tools,
   'long-pipelines': longPipelines,
   'limited-user': limitedUser,
   modules,

@@ -28,6 +28,9 @@ const HOST_NAME = /^(|.*(?:_|redis|valkey))(host|hostname|addr|address|endpoint|
 const PORT_NAME = /^(.*(?:_|redis|valkey))port$/i;
 const ADDRESS_NAME =
   /(redis|valkey|ur[li]|dsn|sock(et)?|addr(ess)?|host|node|server|endpoint|sentinel|cluster|connection(_?string)?)(e?s)?$/i;
+/** Most variables have neither, and a large project has thousands. */
+const MAY_BE_ADDRESS = /:\/|:\d|\.sock/;
+const MAY_NAME_ADDRESS = /(host|hostname|addr|address|endpoint|ip|server|port|url)$/i;
 const REST_NAME = /(redis_rest|kv_rest_api)_url$/i;
 /** Upstash's other products have the same domain. */
 const REST_HOST =
@@ -76,6 +79,7 @@ export function addressesIn(given: Env, isServer = (_: Address): boolean => fals
   const found = new Map<string, NamedAddress[]>();
   for (const [name, value = ''] of Object.entries(env)) {
     if (value.trim() === '' || name.startsWith('VALKEY_TS_')) continue;
+    if (!MAY_BE_ADDRESS.test(value) && !MAY_NAME_ADDRESS.test(name)) continue;
     const isRedis = (address?: Address): boolean =>
       address !== undefined && (address.port === DEFAULT_PORT || isServer(address));
     const pair = pairAt(env, name, isRedis);

@@ -9,7 +9,8 @@ import type { Deed, KeyStep } from '../../console/data/setup.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
 import { NONE } from '../../datatypes/store/arena.js';
 import { NEVER } from '../../datatypes/store/entry.js';
-import { latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
+import { scratchBytes } from '../../protocol/bytes/byte-views.js';
+import { toLatin1, writeLatin1 } from '../../protocol/bytes/bytes.js';
 import type { KeyFlag } from '../../protocol/spec.js';
 import type { KeyListener } from '../../server/context/key-changes.js';
 import { MAX_PART_BYTES } from './reply-tap.js';
@@ -106,6 +107,7 @@ export class KeyLedger implements KeyListener {
   private readonly epochs = new Map<number, Epoch>();
   /** Each with whether a database was emptied since it was added. */
   private readonly watchers = new Map<WriteWatcher, boolean>();
+  private readonly scratch = scratchBytes(MAX_PART_BYTES);
   private isComplete = true;
   /** The change that the server announces next is known already. */
   private isExplained = false;
@@ -135,14 +137,20 @@ export class KeyLedger implements KeyListener {
   }
 
   /** Call it for the keys of a command, before that runs. */
-  name(key: Uint8Array, flags: readonly KeyFlag[]): void {
+  name(bytes: Uint8Array, start: number, end: number, flags: readonly KeyFlag[]): void {
     const { database, named } = this.frames.at(-1) as LedgerFrame;
-    if (key.length >= MAX_PART_BYTES) return;
-    const state = stateOf(database, key);
-    const hasIt = (other: Database) => other.keys.size > 0 && stateOf(other, key).type !== 'none';
-    const others = state.type === 'none' && database.keyspace.databases.filter(hasIt);
-    const otherDbs = others ? others.map(({ id }) => id) : NO_DBS;
-    named.push({ name: nameOf(key), flags, otherDbs, ...state });
+    if (end - start >= MAX_PART_BYTES) return;
+    const { expireAtMs, type } = stateOf(database, bytes, start, end);
+    let otherDbs = NO_DBS;
+    if (type === 'none')
+      for (const other of database.keyspace.databases)
+        if (
+          other !== database &&
+          other.keys.size > 0 &&
+          stateOf(other, bytes, start, end).type !== 'none'
+        )
+          otherDbs = [...otherDbs, other.id];
+    named.push({ name: toLatin1(bytes, start, end), flags, otherDbs, expireAtMs, type });
   }
 
   /**
@@ -152,16 +160,19 @@ export class KeyLedger implements KeyListener {
   end(keepsReads: boolean): boolean {
     const { act: actOf, changed, database, named } = this.frames.pop() as LedgerFrame;
     if (named.length + changed.size === 0) return false;
-    const [act, moment] = [actOf(), this.now()];
-    const known = new Map(named.map((one) => [one.name, one]));
+    const act = actOf();
+    const moment = this.now();
+    const known = named.length > 1 ? new Map(named.map((one) => [one.name, one])) : null;
     const reads = named.filter(
       ({ flags, name }) => flags.includes('access') || !changed.has(idOf(database.id, name)),
     );
     const kept = keepsReads && act !== null ? reads : [];
     const added = kept.map((one) => this.read(database.id, one, act as Act, moment));
     for (const { database: own, isRetimed, name } of changed.values()) {
-      const before = own === database ? known.get(name) : undefined;
-      this.change(own, name, { ...moment, act, kind: isRetimed ? 'retimed' : 'written' }, before);
+      const found = known?.get(name) ?? named[0];
+      const before = own === database && found?.name === name ? found : undefined;
+      const kind = isRetimed ? 'retimed' : 'written';
+      this.change(own, name, { order: moment.order, atMs: moment.atMs, act, kind }, before);
     }
     // Only now, so that a command's own write does not count as a later one.
     for (const [record, read] of added) {
@@ -176,12 +187,27 @@ export class KeyLedger implements KeyListener {
     const record = this.recordOf(db, name);
     const life = lifeOf(record, moment, type !== 'none');
     const isUnwritten = this.isComplete && record.life === undefined;
-    return [record, { ...moment, db, name, act, type, expireAtMs, otherDbs, life, isUnwritten }];
+    return [
+      record,
+      {
+        order: moment.order,
+        atMs: moment.atMs,
+        db,
+        name,
+        act,
+        type,
+        expireAtMs,
+        otherDbs,
+        life,
+        isUnwritten,
+      },
+    ];
   }
 
   private change(database: Database, name: string, step: Step, before?: Named): void {
     const record = this.recordOf(database.id, name);
-    const { expireAtMs, type } = stateOf(database, latin1(name));
+    writeLatin1(name, this.scratch, 0);
+    const { expireAtMs, type } = stateOf(database, this.scratch, 0, name.length);
     const old = lifeOf(record, step, before && before.type !== 'none');
     const life = this.continued(database.id, old);
     if (type === 'none') {
@@ -193,13 +219,15 @@ export class KeyLedger implements KeyListener {
     const isTimed = expireAtMs !== (before?.expireAtMs ?? life.expireAtMs);
     const write = isTimed ? { ...step, ttlMs } : step;
     const isNew = before?.type === 'none' || before?.flags.includes('OW') === true;
+    const goesOn = !isNew && before !== undefined;
     record.life = {
-      ...life,
+      epoch: life.epoch,
       expireAtMs,
-      ...((isNew || before === undefined) && { first: undefined, fields: undefined }),
-      ...(isNew && { first: write, before: old?.end }),
-      ...(isTimed && { timed: write }),
-      ...(step.kind === 'written' && { last: write }),
+      before: isNew ? old?.end : life.before,
+      first: isNew ? write : goesOn ? life.first : undefined,
+      timed: isTimed ? write : life.timed,
+      last: step.kind === 'written' ? write : life.last,
+      fields: goesOn ? life.fields : undefined,
     };
     if (step.kind !== 'written' || step.act === null) return;
     for (const read of record.reads) read.next ??= write;
@@ -229,7 +257,8 @@ export class KeyLedger implements KeyListener {
     const frame = this.frames.at(-1);
     if (byServer) this.add(database, key, 'end', { ...this.now(), kind: 'evicted', act: null });
     else if (frame !== undefined) {
-      const [name, id] = [nameOf(key), idOf(database.id, nameOf(key))];
+      const name = nameOf(key);
+      const id = idOf(database.id, name);
       if (!isRetimed || !frame.changed.has(id))
         frame.changed.set(id, { database, name, isRetimed });
     } else if (this.epochs.has(database.id))
@@ -287,9 +316,14 @@ export class KeyLedger implements KeyListener {
   }
 }
 
-function stateOf(database: Database, key: Uint8Array): Pick<Read, 'type' | 'expireAtMs'> {
+function stateOf(
+  database: Database,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Pick<Read, 'type' | 'expireAtMs'> {
   const { entries, typeNames } = database.keyspace;
-  const ref = database.entryOf(key, 0, key.length);
+  const ref = database.entryOf(bytes, start, end);
   if (ref === NONE || database.isExpired(ref)) return { type: 'none', expireAtMs: NEVER };
   return { type: typeNames[entries.type(ref)] as string, expireAtMs: entries.expireAtMs(ref) };
 }
@@ -303,7 +337,8 @@ function lifeOf({ life }: KeyRecord, now: Moment, exists: boolean | undefined): 
   if (life === undefined) return undefined;
   const { end = life.epoch.end, expireAtMs, last, timed } = life;
   const hasExpired = expireAtMs !== NEVER && expireAtMs < (end ?? now).atMs;
-  if (life.end !== undefined || exists === true || !hasExpired) return { ...life, end };
+  if (life.end !== undefined || exists === true || !hasExpired)
+    return end === life.end ? life : { ...life, end };
   // When it has expired in real time is not known, only that it was after the last write.
   const order = Math.max(last?.order ?? 0, timed?.order ?? 0);
   return { ...life, end: { kind: 'expired', order, atMs: expireAtMs, act: null } };

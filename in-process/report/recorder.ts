@@ -212,7 +212,8 @@ export class Recorder implements Tracer {
     let count = 0;
     for (const { flags, index } of findKeys(entry.command, call) ?? []) {
       if (count++ === MAX_READ_KEYS) break;
-      if (!flags.includes('not_key')) ledger.name(call.request.argument(index), flags);
+      if (!flags.includes('not_key'))
+        ledger.name(call.buffer, call.start(index), call.end(index), flags);
     }
   }
 

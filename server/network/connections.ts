@@ -359,7 +359,8 @@ export class Connections {
     socket.on('close', () => this.forget(client));
     socket.resume();
     if (client.transport?.isUnixSocket) return;
-    if (this.young.push(socket) === MAX_YOUNG_SOCKETS) this.startKeepAlive();
+    const isFull = this.young.push(socket) === MAX_YOUNG_SOCKETS;
+    if (isFull || this.context.clock.isMovedByHand) this.startKeepAlive();
   }
 
   private startKeepAlive(): void {

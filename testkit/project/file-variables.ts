@@ -32,10 +32,14 @@ export function projectVariables(files: EnvFiles, file: ProjectFile, env: Env): 
   const sources = packages.flatMap(([directory, own]) =>
     [own, ...files.files(directory).values()].map((source) => ({ directory, own, source })),
   );
-  const isDisputed = (named: NamedAddress): boolean => {
+  const differs = (named: NamedAddress): boolean => {
     const texts = packages.map(([, own]) => JSON.stringify(valuesOf(named, own)));
     return !namesOf(named).some((name) => name in env) && new Set(['{}', ...texts]).size > 2;
   };
+  // Most packages have the same variables.
+  const verdicts = new Map<string, boolean>();
+  const isDisputed = (named: NamedAddress): boolean =>
+    verdicts.getOrInsertComputed(namesOf(named).join('='), () => differs(named));
   const all = sources.flatMap(({ source }) => addressesIn(source, isListedIn(file)));
   const disputed = [...new Set(all.filter(isDisputed).flatMap(namesOf))];
   const served = sources.flatMap(({ directory, own, source }) =>
