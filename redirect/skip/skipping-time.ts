@@ -62,8 +62,9 @@ const MAX_LATE_MS = 2;
 const POLL_MS = 2;
 /** A server that works for longer, as in an endless script, needs time to pass. */
 const MAX_PAUSE_MS = 1000;
-/** Routines run at least this often within a jump, or at least this many times. */
-const [ROUTINE_STEP_MS, ROUTINE_STEPS] = [1000, 200];
+/** Routines run at least this often within a jump, or at least this many times. Expiries and blocked clients do not need them. */
+const ROUTINE_STEP_MS = 1000;
+const ROUTINE_STEPS = { withPeers: 200, alone: 20 };
 /** For this long after a timer, servers with peers miss no heartbeat. That covers a failover and its retry. */
 const EXACT_MS = 600_000;
 /** For one test. Then it is taken to hang. */
@@ -289,9 +290,11 @@ export class SkippingTime {
     const deadlines = [...new Set([...this.routines].flatMap(({ clock }) => [...clock.deadlines]))];
     const deadlineMs = Math.min(...deadlines.map((one) => one.nextMs())) - this.originMs;
     const goalMs = Math.min(this.queue.firstMs, deadlineMs);
+    const hasPeers = this.routines.values().some(({ clock }) => clock.isShared);
+    const steps = hasPeers ? ROUTINE_STEPS.withPeers : ROUTINE_STEPS.alone;
     const stepMs = Math.max(
       ROUTINE_STEP_MS,
-      Number.isFinite(goalMs) ? (goalMs - this.lastTimerMs) / ROUTINE_STEPS : 0,
+      Number.isFinite(goalMs) ? (goalMs - this.lastTimerMs) / steps : 0,
     );
     const isExact = nowMs - this.lastTimerMs < EXACT_MS;
     const stops = this.routines
@@ -301,11 +304,7 @@ export class SkippingTime {
       );
     const toMs = Math.min(goalMs, ...stops);
     // A test that waits for nothing of ours gains nothing from the routines of a lone server.
-    if (
-      !Number.isFinite(goalMs) &&
-      !(isExact && this.routines.values().some(({ clock }) => clock.isShared))
-    )
-      return false;
+    if (!Number.isFinite(goalMs) && !(isExact && hasPeers)) return false;
     const isTimer = toMs === this.queue.firstMs;
     const endMs = isTimer ? this.queue.lastUntil(toMs + TOGETHER_MS) : toMs;
     this.aheadMs += Math.max(0, endMs - nowMs);
