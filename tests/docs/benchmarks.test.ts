@@ -23,13 +23,10 @@ function column(name: string, title: string, isWanted = (_: string[]) => true): 
 
 const mean = (name: string, title: string): number => geometricMean(column(name, title));
 
-/** The range of a setup's ratios to ioredis-mock over all runners. */
-function suiteRatios(setup: string, files: number): string {
-  const [own, mock] = [setup, 'ioredis-mock'].map((title) =>
-    column('suite', title, (row) => row[1] === `${files}`),
-  );
-  const ratios = own.map((ms, i) => mock[i] / ms);
-  return `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+/** A setup's ratios to ioredis-mock, for each runner and size. */
+function suiteRatios(setup: string): number[] {
+  const [own, mock] = [setup, 'ioredis-mock'].map((title) => column('suite', title));
+  return own.map((ms, i) => mock[i] / ms);
 }
 
 t.test('the manual has the published figures', async (t) => {
@@ -42,45 +39,46 @@ t.test('the manual has the published figures', async (t) => {
 });
 
 t.test('the README summarizes the published figures', async (t) => {
-  const suite = (setup: string) => [
-    "ioredis-mock's time",
-    `${suiteRatios(setup, 20)} with 20 files; ${suiteRatios(setup, 5)} with 5`,
-  ];
   const cpu = "Valkey's CPU time";
-  const meanOf = (name: string, title = 'ratio') => mean(name, title).toFixed(2);
-  const [applications, varied, realistic] = WORKLOADS.map((name) => column(name, 'ratio'));
-  const all = [...applications, ...varied, ...realistic];
-  const [perKey] = column('memory', 'ratio', ([label]) => label.includes('16-byte keys'));
+  const all = WORKLOADS.flatMap((name) => column(name, 'ratio'));
+  const [faster, slower] = [all.filter((ratio) => ratio >= 1), all.filter((ratio) => ratio < 1)];
+  const memory = (text: string) => column('memory', 'ratio', ([label]) => label.includes(text));
   const waiting = column('waiting-suite', 'ratio');
-  const rows = [
-    ['a test suite under `exec`, with jest, vitest or `node --test`', ...suite('`exec`')],
-    ['the same with the preset', ...suite('preset')],
+  const slowest = tables.latency.slice(1).map((row) => Number(row[2].split(': ')[1]));
+  const subjects: [string, string, number[]][] = [
     [
       'tests that wait for locks or BullMQ, with the clock `skip`',
       'their time on Valkey',
-      `${waiting
-        .slice(0, 2)
-        .map((ratio) => ratio.toFixed(0))
-        .join(' and ')}; ${waiting[2].toFixed(2)} without waits`,
+      waiting.slice(0, 2),
     ],
+    ['a cache at 20,000 requests per second', "Valkey's p99 latency", slowest],
+    [`${faster.length} of ${all.length} workloads`, cpu, faster],
+    ['small keys, hashes and a large sorted set', "Valkey's memory", memory('bytes per')],
+    [`the other ${slower.length} workloads`, cpu, slower],
+    [`the mean of all ${all.length}`, cpu, [geometricMean(all)]],
     [
-      `application workloads, mean of ${applications.length}`,
+      'the same just after startup',
       cpu,
-      `${meanOf('applications')}; ${meanOf('applications', 'first round')} just after startup`,
+      [geometricMean(WORKLOADS.flatMap((name) => column(name, 'first round')))],
     ],
+    ['tests that do not wait, with the clock `skip`', 'their time on Valkey', waiting.slice(2)],
     [
-      `varied workloads, mean of ${varied.length}`,
-      cpu,
-      `${meanOf('workloads')}; at worst ${Math.min(...varied).toFixed(2)}`,
+      'a suite under `exec`, with jest, vitest or `node --test`',
+      "ioredis-mock's time",
+      suiteRatios('`exec`'),
     ],
-    [
-      `all ${all.length} measured workloads`,
-      cpu,
-      `below 1 in ${all.filter((ratio) => ratio < 1).length}`,
-    ],
-    ['a 16-byte key with a 32-byte value', "Valkey's memory", perKey.toFixed(2)],
+    ['a suite with the preset', "ioredis-mock's time", suiteRatios('preset')],
+    ['startup', "Valkey's time", memory('startup')],
+    ['an empty server', "Valkey's memory", memory('an empty server')],
   ];
-  checkSection(t, GENERATOR, '../README.md', table(['workload', 'compared with', 'ratio'], rows));
+  const rows = subjects.map(([subject, peer, ratios]) => {
+    const [lowest, highest] = [Math.min(...ratios), Math.max(...ratios)];
+    const verdict = lowest >= 1 ? 'ahead' : highest < 1 ? 'behind' : 'mixed';
+    const range = new Set([lowest, highest].map((ratio) => ratio.toFixed(ratio < 5 ? 2 : 0)));
+    return [verdict, subject, peer, [...range].join(' to ')];
+  });
+  const heading = ['valkey-ts is', 'for', 'compared with', 'ratio'];
+  checkSection(t, GENERATOR, '../README.md', table(heading, rows));
 });
 
 t.test('a published ratio is above 1 if valkey-ts is better', async (t) => {

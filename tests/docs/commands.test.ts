@@ -50,7 +50,8 @@ syntax and description. [valkey-faults.md](valkey-faults.md) lists the differenc
 [redis.md](redis.md#what-it-adds) lists the options that \`emulate redis\` adds to core commands.
 
 Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \`...\` marks repetition. \`(x y) ...\`
-repeats a whole group. "Since" is the version of Redis or Valkey that introduced the command.
+repeats a whole group. "Since" is the version of Redis or Valkey that introduced the command. A core command that is not in
+\`@fast\` is in \`@slow\`, and one with subcommands also has \`HELP\`.
 
 This page is generated. To change it, edit the command's spec, then run
 \`${updateCommand(GENERATOR)}\`.`;
@@ -92,18 +93,29 @@ const usageOf = (spec: CommandSpec) =>
   code([nameOf(spec), ...(spec.args ?? []).map(syntaxOf)].join(' '));
 const byName = (one: { name: string }, other: { name: string }) =>
   nameOf(one) < nameOf(other) ? -1 : 1;
-const categoriesOf = (spec: CommandSpec) =>
+const categoriesOf = (spec: CommandSpec, omitted: readonly string[]) =>
   aclCategories(spec)
+    .filter((name) => !omitted.includes(name))
     .map((name) => `@${name}`)
     .join(' ');
 
-function rowOf(spec: CommandSpec): string {
+/** The ACL categories that all commands of a section have, and the sentence that names them. */
+function sharedBy(specs: readonly CommandSpec[]): { names: string[]; sentence: string } {
+  const names = aclCategories(specs[0]).filter(
+    (name) => name !== 'slow' && specs.every((spec) => aclCategories(spec).includes(name)),
+  );
+  const list = names.map((name) => code(`@${name}`)).join(' and ');
+  return { names, sentence: list && `All are in ${list}.` };
+}
+
+function rowOf(spec: CommandSpec, shared: readonly string[]): string {
   const notes = [spec.summary];
   if (spec.internal) notes.push('Internal.');
   if (spec.deprecatedSince)
     notes.push(spec.replacedBy ? `Deprecated: use ${spec.replacedBy}.` : 'Deprecated.');
   if (REDIS_ONLY.some((one) => one.spec === spec)) notes.push(REDIS_ONLY_NOTE);
-  return row([usageOf(spec), notes.join(' '), spec.complexity, categoriesOf(spec), spec.since]);
+  const categories = categoriesOf(spec, [...shared, 'slow']);
+  return row([usageOf(spec), notes.join(' '), spec.complexity, categories, spec.since]);
 }
 
 /** A container is listed only if it runs by itself, as COMMAND does. */
@@ -112,6 +124,7 @@ const SPECS = [...COMMANDS, ...REDIS_ONLY, sentinel]
     ...(subcommands.length === 0 || spec.arity === -1 ? [spec] : []),
     ...subcommands.map((one) => one.spec),
   ])
+  .filter(({ name }) => !name.endsWith('|help'))
   .sort(byName);
 
 const descriptionOf = ({ only, spec }: AnyCommand) =>
@@ -120,25 +133,30 @@ const descriptionOf = ({ only, spec }: AnyCommand) =>
 function moduleSection(name: BuiltInModuleName): string {
   const { guide, title } = MODULE_SECTIONS[name];
   const module = builtInModule(name);
+  const commands = module.commands
+    .flatMap((declared) => declared.subcommands ?? [declared])
+    .sort((one, other) => byName(one.spec, other.spec));
+  const specOf = (declared: AnyCommand, mode: 'valkey' | 'redis' = 'valkey') =>
+    commandOf(module, declared, mode, () => {}).spec;
+  const isUnsupported = (declared: AnyCommand) =>
+    specOf(declared).summary.startsWith('Unsupported:');
+  const supported = commands.filter((declared) => !isUnsupported(declared));
+  const shared = sharedBy(supported.map((declared) => specOf(declared)));
   const lines = [
     `## ${title}\n`,
-    `These commands require the ${code(name)} module. [Its guide](${guide}) explains the options and replies.\n`,
+    `${`These commands require [the ${code(name)} module](${guide}). ${shared.sentence}`.trim()}\n`,
     '| syntax | description | ACL |',
     '|---|---|---|',
   ];
-  const unsupported: string[] = [];
-  const commands = module.commands.flatMap((declared) => declared.subcommands ?? [declared]);
-  for (const declared of commands.sort((one, other) => byName(one.spec, other.spec))) {
-    const { spec } = commandOf(module, declared, 'valkey', () => {});
-    if (spec.summary.startsWith('Unsupported:')) {
-      unsupported.push(code(nameOf(spec)));
-      continue;
-    }
-    lines.push(row([usageOf(spec), descriptionOf(declared), categoriesOf(spec)]));
+  for (const declared of supported) {
+    const categories = categoriesOf(specOf(declared), shared.names);
+    lines.push(row([usageOf(specOf(declared)), descriptionOf(declared), categories]));
     if (declared.spec.redisArgs === undefined) continue;
-    const redis = commandOf(module, declared, 'redis', () => {}).spec;
-    lines.push(row([usageOf(redis), 'The syntax under `emulate redis`.', categoriesOf(spec)]));
+    lines.push(
+      row([usageOf(specOf(declared, 'redis')), 'The syntax under `emulate redis`.', categories]),
+    );
   }
+  const unsupported = commands.filter(isUnsupported).map((one) => code(nameOf(specOf(one))));
   if (unsupported.length > 0) lines.push(`\nUnsupported: ${unsupported.join(', ')}.`);
   return lines.join('\n');
 }
@@ -148,14 +166,17 @@ function page(): string {
   const links = [...Object.values(TITLES), ...moduleTitles].map(
     (title) => `[${title}](#${title.toLowerCase().replace('/', '').replace(' ', '-')})`,
   );
-  const sections = Object.entries(TITLES).map(([group, title]) =>
-    [
+  const sections = Object.entries(TITLES).map(([group, title]) => {
+    const specs = SPECS.filter((spec) => spec.group === group);
+    const { names, sentence } = sharedBy(specs);
+    return [
       `## ${title}\n`,
+      ...(sentence ? [`${sentence}\n`] : []),
       '| syntax | description | complexity | ACL | since |',
       '|---|---|---|---|---|',
-      ...SPECS.filter((spec) => spec.group === group).map(rowOf),
-    ].join('\n'),
-  );
+      ...specs.map((spec) => rowOf(spec, names)),
+    ].join('\n');
+  });
   return `${[INTRODUCTION, links.join(' ·\n'), ...sections, ...BUILT_IN_MODULES.map(moduleSection)].join('\n\n')}\n`;
 }
 
@@ -164,6 +185,13 @@ t.test('docs/commands.md is current', async (t) => {
     SPECS.filter(({ group }) => !(group in TITLES)),
     [],
     'each group has a section',
+  );
+  const speedsOf = (spec: CommandSpec) =>
+    aclCategories(spec).filter((name) => name === 'fast' || name === 'slow');
+  t.strictSame(
+    SPECS.filter((spec) => speedsOf(spec).length !== 1),
+    [],
+    'each is fast or slow',
   );
   checkPage(t, GENERATOR, 'commands.md', page());
 });
@@ -181,7 +209,9 @@ t.test('the page names every command of a server with all modules', async (t) =>
   const text = page();
   t.ok(names.includes('TS.ADD'));
   t.strictSame(
-    names.filter((name) => !new RegExp(`\`${nameOf({ name })}[ \`]`).test(text)),
+    names
+      .map((name) => name.replace(/\|help$/, ''))
+      .filter((name) => !new RegExp(`\`${nameOf({ name })}[ \`]`).test(text)),
     [],
   );
 });

@@ -1,9 +1,11 @@
-/** Each link of a page leads to a file, and to a heading in it. */
-import { existsSync } from 'node:fs';
+/** Each link of a page or a message leads to a file, and to a heading in it. The manual stays short. */
+import { existsSync, globSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import t from 'tap';
 import { MANIFEST, ROOT } from '../helpers/packed.js';
-import { PAGES, proseOf } from './pages.js';
+import { PAGES, proseOf, read } from './pages.js';
+
+const MANUAL = PAGES.filter((page) => /^docs\/[^/]+$/.test(page));
 
 /** The anchors of a page's headings, as GitHub makes them. */
 function anchorsOf(page: string): string[] {
@@ -53,9 +55,35 @@ t.test('The pages in the package link only to files in the package', async (t) =
 for (const index of ['README.md', 'docs/README.md'])
   t.test(`${index} leads to each page of the manual`, async (t) => {
     const linked = [index, ...linksOf(index).map(({ file }) => file)];
-    const manual = PAGES.filter((page) => /^docs\/[^/]+$/.test(page));
     t.strictSame(
-      manual.filter((page) => !linked.includes(page)),
+      MANUAL.filter((page) => !linked.includes(page)),
       [],
     );
   });
+
+t.test('Each page that a help text, a message or a comment names exists', async (t) => {
+  const exclude = ['**/node_modules', 'dist', 'tests'];
+  const files = globSync(['**/*.{ts,tsx,mjs}', 'valkey.conf', 'docs/deploy/*'], {
+    cwd: ROOT,
+    exclude,
+  });
+  const named = files.flatMap((file) =>
+    [...read(file).matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(([, page, anchor]) => ({
+      file,
+      page,
+      anchor,
+    })),
+  );
+  t.ok(named.some(({ page }) => page === 'docs/exec.md'));
+  t.strictSame(
+    named.filter(
+      ({ anchor, page }) => !PAGES.includes(page) || (anchor && !anchorsOf(page).includes(anchor)),
+    ),
+    [],
+  );
+});
+
+t.test('The manual has at most 60,000 words', async (t) => {
+  const words = MANUAL.flatMap((page) => read(page).match(/[a-z][a-z'-]*/gi)).length;
+  t.ok(words <= 60_000, `it has ${words}`);
+});

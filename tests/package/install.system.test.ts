@@ -112,11 +112,11 @@ t.test('npm start in a fresh clone serves the console', { skip: skipGitVariant }
   t.match(await bodyOf('/'), /<title>valkey-ts.*<style>.*<script>/s);
 });
 
-/** Runs the npm commands of a page's shell block that installs from git. @param bin - Directories for PATH. */
-function installAs(page: string, project: string, clone: string, bin: readonly string[]): void {
-  const block = read(page)
+/** Runs the npm commands of the README's block that installs from git with an option. @param bin - Directories for PATH. */
+function installAs(option: string, project: string, clone: string, bin: readonly string[]): void {
+  const block = read('README.md')
     .split('```')
-    .find((text) => /^npm install .*git\+/m.test(text));
+    .find((text) => new RegExp(`^npm install ${option} .*git\\+`, 'm').test(text));
   const commands = block
     .split('\n')
     .filter((line) => line.startsWith('npm ') && !line.includes('.tgz'));
@@ -127,7 +127,7 @@ function installAs(page: string, project: string, clone: string, bin: readonly s
 
 t.test("the README's install from git", { skip: skip || noGit }, async (t) => {
   const project = emptyProject(t);
-  installAs('README.md', project, freshClone(t), []);
+  installAs('--save-dev', project, freshClone(t), []);
   run(project, 'npm', 'install', IOREDIS);
   checkLibrary(t, project, process.execPath);
   t.matchStrict(run(project, 'npx', 'valkey-ts', '--version'), VERSION);
@@ -145,12 +145,12 @@ t.test('the documented installs with npm 12', { skip: skipGitVariant }, async (t
   const npm = (cwd: string, ...args: string[]) =>
     run(cwd, 'env', `PATH=${bin.join(':')}:${process.env.PATH}`, 'npm', ...args);
   t.match(npm(project, '--version'), /^12\./);
-  installAs('README.md', project, clone, bin);
+  installAs('--save-dev', project, clone, bin);
   npm(project, 'install', IOREDIS);
   // The next developer, or CI, gets the package from the lock file.
   npm(project, 'ci');
   checkLibrary(t, project, process.execPath);
-  installAs('docs/running.md', global, clone, bin);
+  installAs('--global', global, clone, bin);
   t.matchStrict(run(global, join(global, 'global/bin/valkey-ts'), '--version'), VERSION);
   npm(global, 'install', '--save-dev', pack(t), IOREDIS);
   checkLibrary(t, global, process.execPath);

@@ -244,3 +244,18 @@ t.test('BullMQ deletes all keys of a queue that is obliterated', async (t) => {
   await queue.obliterate();
   t.strictSame(await server.call('KEYS', 'bull:jobs:*'), []);
 });
+
+t.test('a manual clock runs a delayed job and its retries, if Date.now follows it', async (t) => {
+  const clock = new ManualClock();
+  t.capture(Date, 'now', () => clock.now());
+  const { queue, work } = await startQueue(t, { clock });
+  const [startMs, minutes] = [clock.now(), []];
+  await work(async () => {
+    minutes.push(Math.round((Date.now() - startMs) / 60_000));
+    if (minutes.length < 3) throw new Error('The mail server is down');
+  }).waitUntilReady();
+  const job = await queue.add('remind', {}, { delay: 3_600_000, attempts: 3, backoff: 600_000 });
+  await clock.advance(89 * 60_000);
+  t.strictSame(minutes, [60, 70, 80]);
+  t.equal(await job.getState(), 'completed');
+});

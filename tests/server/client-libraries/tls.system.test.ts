@@ -43,12 +43,11 @@ t.test('node-redis connects with TLS', { skip }, async (t) => {
 });
 
 t.test(
-  'GLIDE connects with TLS, and logs in as a user',
+  'GLIDE presents a certificate, and logs in as a user',
   { skip: skip || (glide === null && 'GLIDE has no compiled core for this system') },
   async (t) => {
     const { GlideClient } = glide as typeof Glide;
-    const { identity, plain, set, tlsPort } = await start(t);
-    await set('tls-auth-clients', 'optional');
+    const { identity, plain, tlsPort } = await start(t);
     await plain.send(['ACL', 'SETUSER', 'app', 'on', '>secret', '~k', '+@all']);
     const client = await GlideClient.createClient({
       addresses: [{ host: 'localhost', port: tlsPort }],
@@ -56,7 +55,10 @@ t.test(
       credentials: { username: 'app', password: 'secret' },
       advancedConfiguration: {
         connectionTimeout: 60_000,
-        tlsAdvancedConfiguration: { rootCertificates: identity.ca },
+        tlsAdvancedConfiguration: {
+          rootCertificates: identity.ca,
+          mutualTls: { kind: 'bytes', clientCertificate: identity.cert, clientKey: identity.key },
+        },
       },
       requestTimeout: 60_000,
     });
