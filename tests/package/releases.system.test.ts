@@ -151,7 +151,7 @@ t.test('The nodes.conf.search of 642347eb, with fields that are named as keyword
 
 /** Replaces the ports from 10950 on, and those of their buses, by free ones. @returns The first. */
 async function movePorts(dir: string, files: readonly string[]): Promise<number> {
-  const first = await freePorts(3);
+  const first = await freePorts(4);
   for (const path of files.map((file) => join(dir, file))) {
     const moved = (port: string) => `${Number(port) - 10_950 + first}`;
     writeFileSync(path, readFileSync(path, 'utf8').replace(/\b[12]095\d\b/g, moved));
@@ -272,4 +272,18 @@ t.test('the project file of 2.0.0 with secrets, and the data of up after a failo
   const send = ['node', 'requests.cjs', ...requests.map((request) => `${port} ${request}`)];
   const { stdout } = await run([...VALKEY_TS, 'up', '--', ...send], { READER_PASSWORD: 'pear' });
   t.strictSame(JSON.parse(stdout), ['late', '+OK', 'allkeys-lfu']);
+});
+
+t.test('the data of up in 3.0.0 follows its names and roles, in another order', async (t) => {
+  const { cwd, run } = project(t);
+  cpSync(copyOf(t, '3.0.0'), cwd, { recursive: true });
+  const port = await movePorts(cwd, ['valkey-ts.config.json']);
+  const file = join(cwd, 'valkey-ts.config.json');
+  writeFileSync(
+    file,
+    JSON.stringify({ servers: JSON.parse(readFileSync(file, 'utf8')).servers.reverse() }),
+  );
+  const requests = [`${port} GET page`, `${port + 2} GET order`, `${port + 2} SET order last`];
+  const { stdout } = await run([...VALKEY_TS, 'up', '--', 'node', 'requests.cjs', ...requests]);
+  t.strictSame(JSON.parse(stdout), ['cached', 'late', '+OK']);
 });
