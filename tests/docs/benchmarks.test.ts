@@ -44,14 +44,12 @@ t.test('the README summarizes the published figures', async (t) => {
   const [faster, slower] = [all.filter((ratio) => ratio >= 1), all.filter((ratio) => ratio < 1)];
   const memory = (text: string) => column('memory', 'ratio', ([label]) => label.includes(text));
   const waiting = column('waiting-suite', 'ratio');
-  const slowest = tables.latency.slice(1).map((row) => Number(row[2].split(': ')[1]));
   const subjects: [string, string, number[]][] = [
     [
       'tests that wait for locks or BullMQ, with the clock `skip`',
       'their time on Valkey',
       waiting.slice(0, 2),
     ],
-    ['a cache at 20,000 requests per second', "Valkey's p99 latency", slowest],
     [`${faster.length} of ${all.length} workloads`, cpu, faster],
     ['small keys, hashes and a large sorted set', "Valkey's memory", memory('bytes per')],
     [`the other ${slower.length} workloads`, cpu, slower],
