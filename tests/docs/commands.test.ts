@@ -45,15 +45,14 @@ const MODULE_SECTIONS: Record<BuiltInModuleName, { title: string; guide: string 
 
 const INTRODUCTION = `# Commands
 
-This page lists the core commands and the commands of the built-in modules. \`COMMAND DOCS <name>\` returns the same
-syntax and description. [valkey-faults.md](valkey-faults.md) lists the differences from Valkey, and
+These are the commands of the core and the built-in modules, as \`COMMAND DOCS\` describes them. [valkey-faults.md](valkey-faults.md) lists the differences from Valkey, and
 [redis.md](redis.md#what-it-adds) lists the options that \`emulate redis\` adds to core commands.
 
 Uppercase words are literal. \`[x]\` is optional, \`<x | y>\` is a choice, and \`...\` marks repetition. \`(x y) ...\`
 repeats a whole group. "Since" is the version of Redis or Valkey that introduced the command. A core command that is not in
-\`@fast\` is in \`@slow\`, and one with subcommands also has \`HELP\`.
+\`@fast\` is in \`@slow\`, one in \`@admin\` is also in \`@dangerous\`, and one with subcommands also has \`HELP\`.
 
-This page is generated. To change it, edit the command's spec, then run
+This page is generated from the commands' specs by
 \`${updateCommand(GENERATOR)}\`.`;
 
 const REDIS_ONLY_NOTE = 'Requires `emulate redis`.';
@@ -114,7 +113,8 @@ function rowOf(spec: CommandSpec, shared: readonly string[]): string {
   if (spec.deprecatedSince)
     notes.push(spec.replacedBy ? `Deprecated: use ${spec.replacedBy}.` : 'Deprecated.');
   if (REDIS_ONLY.some((one) => one.spec === spec)) notes.push(REDIS_ONLY_NOTE);
-  const categories = categoriesOf(spec, [...shared, 'slow']);
+  const implied = aclCategories(spec).includes('admin') ? ['slow', 'dangerous'] : ['slow'];
+  const categories = categoriesOf(spec, [...shared, ...implied]);
   return row([usageOf(spec), notes.join(' '), spec.complexity, categories, spec.since]);
 }
 
@@ -177,7 +177,7 @@ function page(): string {
       ...specs.map((spec) => rowOf(spec, names)),
     ].join('\n');
   });
-  return `${[INTRODUCTION, links.join(' ·\n'), ...sections, ...BUILT_IN_MODULES.map(moduleSection)].join('\n\n')}\n`;
+  return `${[INTRODUCTION, links.join(',\n'), ...sections, ...BUILT_IN_MODULES.map(moduleSection)].join('\n\n')}\n`;
 }
 
 t.test('docs/commands.md is current', async (t) => {
@@ -193,6 +193,8 @@ t.test('docs/commands.md is current', async (t) => {
     [],
     'each is fast or slow',
   );
+  const admins = SPECS.map(aclCategories).filter((names) => names.includes('admin'));
+  t.ok(admins.every((names) => names.includes('dangerous')));
   checkPage(t, GENERATOR, 'commands.md', page());
 });
 
