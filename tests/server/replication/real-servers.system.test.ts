@@ -29,7 +29,13 @@ interface Member {
 
 type Starter = (t: Test, settings: Settings) => Promise<Member>;
 
-const USUAL: Settings = { 'enable-debug-command': 'yes', 'repl-diskless-sync-delay': '0' };
+const USUAL: Settings = {
+  'enable-debug-command': 'yes',
+  'repl-diskless-sync-delay': '0',
+  // A PING that a replica has not read when it is promoted would force a full sync.
+  'repl-ping-replica-period': '3600',
+  'repl-timeout': '7200',
+};
 /** The ways of a full sync, and the first version that has each. */
 const WAYS: readonly (readonly [name: string, since: number, settings: Settings])[] = [
   ['from disk', 0, { 'repl-diskless-sync': 'no' }],
