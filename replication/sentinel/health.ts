@@ -14,6 +14,15 @@ const SILENT_PERIODS = 3;
  * A primary that reports the role of replica is SDOWN after `down-after-milliseconds` and this many periods of INFO.
  */
 const ROLE_PERIODS = 2;
+/** The state of a primary is known if its INFO is at most so many periods old. */
+const VALID_INFOS = 2;
+
+/** Whether the primary is up, and has recently called itself a primary. */
+export function looksHealthy({ nowMs, periods }: SentinelState, primary: Primary): boolean {
+  const { infoAtMs, isSdown, isOdown, role } = primary;
+  const isKnown = nowMs - infoAtMs < periods['info-period'] * VALID_INFOS;
+  return role === 'master' && !isSdown && !isOdown && isKnown;
+}
 
 /** Closes connections that seem open but bring nothing any more. */
 export function closeDeadConnections(state: SentinelState, instance: AnyInstance): void {

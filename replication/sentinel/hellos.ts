@@ -3,12 +3,16 @@
  *
  * `127.0.0.1,26379,<ID>,<epoch>,mymaster,127.0.0.1,6379,<config epoch>`: who speaks, and what it knows. A hello is
  * published on all servers of a primary, and sent to its Sentinels. The newest config epoch wins.
+ *
+ * Any client of a monitored server may have published a hello there. Such a hello therefore never names the address that
+ * gets `auth-pass` next: it only confirms a promotion that this Sentinel has seen itself.
  */
 import { announceSwitch, reconfigWords } from './failover.js';
-import type { InstanceAddress } from './host.js';
+import { looksHealthy } from './health.js';
+import { type InstanceAddress, isSameAddress } from './host.js';
 import { type AnyInstance, type Peer, type Primary, primaryOf } from './instances.js';
 import { addPeer, changeAddress, disconnect, removePeer } from './membership.js';
-import type { SentinelState } from './state.js';
+import type { HelloSource, SentinelState } from './state.js';
 
 export const HELLO_CHANNEL = '__sentinel__:hello';
 const FIELDS = 8;
@@ -42,7 +46,7 @@ export function forceHellos(primary: Primary): void {
 }
 
 /** Learns from another Sentinel. Hellos about other primaries are ignored. */
-export function receiveHello(state: SentinelState, hello: string): void {
+export function receiveHello(state: SentinelState, hello: string, source: HelloSource): void {
   const fields = hello.split(',');
   const [ip = '', port, id = '', epoch, name = '', host = '', hostPort, configEpoch] = fields;
   const primary = state.primaries.get(name);
@@ -51,7 +55,7 @@ export function receiveHello(state: SentinelState, hello: string): void {
   const address = state.addressOf(ip, Number(port));
   const target = state.addressOf(host, Number(hostPort));
   if (state.isResolving(address) || state.isResolving(target)) {
-    const { waitingHellos } = state;
+    const waitingHellos = state.waitingHellos[source];
     if (waitingHellos.size < MAX_WAITING_HELLOS && hello.length <= MAX_WAITING_LENGTH)
       waitingHellos.add(hello);
     return;
@@ -64,7 +68,24 @@ export function receiveHello(state: SentinelState, hello: string): void {
   peer.helloAtMs = state.nowMs;
   // The name has no IP address, so it may be that of the current primary. A later hello tries again.
   if (!target || target.ip === '') return;
-  updatePrimaryAddress(state, peer, target, Number(configEpoch));
+  const believed = source === 'sentinel' ? target : confirmedAddress(state, primary, target);
+  if (believed !== undefined) updatePrimaryAddress(state, peer, believed, Number(configEpoch));
+}
+
+/**
+ * The address of a published hello, if this Sentinel's own observations agree with it. It is returned as this Sentinel knows it,
+ * because the hello's host name may lead elsewhere later.
+ */
+function confirmedAddress(
+  state: SentinelState,
+  primary: Primary,
+  target: InstanceAddress,
+): InstanceAddress | undefined {
+  if (isSameAddress(primary.address, target))
+    return primary.failover.isDecided ? undefined : primary.address;
+  if (looksHealthy(state, primary)) return undefined;
+  const replica = primary.replicas.values().find(({ address }) => isSameAddress(address, target));
+  return replica?.role === 'master' ? replica.address : undefined;
 }
 
 function knownPeer(

@@ -1,5 +1,6 @@
 /** What a Sentinel learns from the INFO of primaries and replicas, and what follows from it. */
 import { promotionSeen } from './failover.js';
+import { looksHealthy } from './health.js';
 import { forceHellos } from './hellos.js';
 import {
   type MonitoredReplica,
@@ -16,8 +17,6 @@ import type { SentinelState } from './state.js';
  * news of its promotion.
  */
 const CONVERT_DELAY_PERIODS = 4;
-/** The state of a primary is known if its INFO is at most so many periods old. */
-const VALID_INFOS = 2;
 
 type Fields = ReadonlyMap<string, string>;
 
@@ -119,13 +118,6 @@ function updateRole(
   state.event('verbose', type, server, ` new reported role is ${role}`);
 }
 
-/** Whether the primary is up and not being failed over. Only then are replicas pointed to it. */
-function isSane({ nowMs, periods }: SentinelState, primary: Primary): boolean {
-  const { failover, infoAtMs, isSdown, isOdown, role } = primary;
-  const isKnown = nowMs - infoAtMs < periods['info-period'] * VALID_INFOS;
-  return role === 'master' && !isSdown && !isOdown && !failover.isRunning && isKnown;
-}
-
 /** Points a replica to the primary once its wrong state has lasted for `graceMs`. */
 function reconfigureAfter(
   state: SentinelState,
@@ -137,7 +129,8 @@ function reconfigureAfter(
   const { nowMs } = state;
   const { primary } = replica;
   const latestMs = Math.max(sinceMs, replica.sdownSinceMs);
-  if (!isSane(state, primary) || nowMs - latestMs <= graceMs) return;
+  if (!looksHealthy(state, primary) || primary.failover.isRunning) return;
+  if (nowMs - latestMs <= graceMs) return;
   if (!replica.link.isConnected) return;
   sendReplicaof(state, replica, primary.address);
   state.event('notice', event, replica);

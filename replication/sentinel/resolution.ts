@@ -26,8 +26,11 @@ export function nameResolved(
     }
     if (primary.infoAtMs > 0 && primary.info?.includes(name)) discoverReplicas(state, primary);
   }
-  for (const hello of [...state.waitingHellos]) {
-    if (hello.includes(name) && state.waitingHellos.delete(hello)) receiveHello(state, hello);
+  for (const source of ['sentinel', 'channel'] as const) {
+    const waiting = state.waitingHellos[source];
+    for (const hello of [...waiting]) {
+      if (hello.includes(name) && waiting.delete(hello)) receiveHello(state, hello, source);
+    }
   }
 }
 

@@ -117,7 +117,7 @@ export class Sentinel {
   receivePubsub(link: InstanceLink, value: ReplyValue): void {
     link.pubsubActiveAtMs = this.state.nowMs;
     const [kind, , hello] = Array.isArray(value) ? value : [];
-    if (kind === 'message' && typeof hello === 'string') receiveHello(this.state, hello);
+    if (kind === 'message' && typeof hello === 'string') receiveHello(this.state, hello, 'channel');
     if (link.setupReplies > 0) {
       link.setupReplies--;
     } else if (value instanceof ReplyError) {
@@ -129,7 +129,7 @@ export class Sentinel {
 
   /** Another Sentinel sent a hello. */
   receiveHello(hello: string): void {
-    receiveHello(this.state, hello);
+    receiveHello(this.state, hello, 'sentinel');
   }
 
   /** A connection could not be opened, or broke. */

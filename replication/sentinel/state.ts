@@ -47,6 +47,9 @@ export interface SimulatedFailures {
   afterPromotion: boolean;
 }
 
+/** Whether a hello was sent to this Sentinel's own port, or published on a monitored server. */
+export type HelloSource = 'sentinel' | 'channel';
+
 export class SentinelState {
   readonly host: SentinelHost;
   readonly periods: Periods = { ...DEFAULT_PERIODS };
@@ -62,7 +65,10 @@ export class SentinelState {
   readonly failures: SimulatedFailures = { afterElection: false, afterPromotion: false };
   readonly primaries = new TextMap<string, Primary>();
   /** Hellos that mention a name whose first lookup is pending. */
-  readonly waitingHellos = new Set<string>();
+  readonly waitingHellos: Record<HelloSource, Set<string>> = {
+    sentinel: new Set(),
+    channel: new Set(),
+  };
   /** 40 hexadecimal digits, the same for ever; empty until they are chosen. */
   id = '';
   /** The time of the event that is being handled, and its date in ms since 1970. */

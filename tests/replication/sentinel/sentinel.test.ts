@@ -6,6 +6,7 @@ import { bestReplica } from '../../../replication/sentinel/candidate.js';
 import { type Directive, readDirective } from '../../../replication/sentinel/configuration.js';
 import { startFailover } from '../../../replication/sentinel/failover.js';
 import { checkOdown } from '../../../replication/sentinel/health.js';
+import { receiveInfo } from '../../../replication/sentinel/info.js';
 import { addReplica } from '../../../replication/sentinel/membership.js';
 import { askPeers, electedLeader, vote } from '../../../replication/sentinel/votes.js';
 import { Random } from '../../../runtime/random.js';
@@ -225,4 +226,31 @@ t.test('an election without a majority is given up after its timeout', async (t)
   t.equal(primary.failover.isRunning, true);
   logic.at(endMs + 1).tick();
   t.equal(primary.failover.isRunning, false);
+});
+
+t.test('a published hello only confirms a promotion that the Sentinel has seen', async (t) => {
+  const outcomes: string[] = [];
+  for (const health of ['up', 'down', 'demoted']) {
+    for (const target of ['stranger', 'replica', 'promoted']) {
+      const { logic, primary, state } = start(['known-replica', 'mymaster', '10.0.0.2', '6379']);
+      const [replica] = primary.replicas.values();
+      receiveInfo(state, primary, `role:${health === 'demoted' ? 'slave' : 'master'}`);
+      receiveInfo(state, replica, `role:${target === 'replica' ? 'slave' : 'master'}`);
+      primary.isSdown = health === 'down';
+      const hello = `10.0.0.101,26379,${OTHER},9,mymaster,10.0.0.${target === 'stranger' ? 66 : 2},6379,9`;
+      logic.receivePubsub(primary.link, ['message', '__sentinel__:hello', hello]);
+      if (primary.address.ip !== '10.0.0.1' || primary.configEpoch > 0)
+        outcomes.push(`${health} ${target} ${primary.address.ip}`);
+    }
+  }
+  t.strictSame(outcomes, ['down promoted 10.0.0.2', 'demoted promoted 10.0.0.2']);
+});
+
+t.test('a published hello does not take back a failover', async (t) => {
+  const { logic, primary, state } = start(['known-replica', 'mymaster', '10.0.0.2', '6379']);
+  [primary.failover.promoted] = primary.replicas.values();
+  primary.failover.enter('reconf_slaves', state.nowMs);
+  const hello = `10.0.0.101,26379,${OTHER},9,mymaster,10.0.0.1,6379,9`;
+  logic.receivePubsub(primary.link, ['message', '__sentinel__:hello', hello]);
+  t.equal(primary.currentAddress.ip, '10.0.0.2');
 });
