@@ -4,9 +4,8 @@ import { type Call, EventClass } from '../datatypes/command/call.js';
 import { type Command, command } from '../datatypes/command/command.js';
 import { OnExpiry } from '../datatypes/keyspace/expired-keys.js';
 import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
-import { openSortedSet } from '../datatypes/sorted-set/value.js';
 import { NONE, type Ref } from '../datatypes/store/arena.js';
-import { NEVER, Type } from '../datatypes/store/entry.js';
+import { NEVER } from '../datatypes/store/entry.js';
 import { INT64_MAX } from '../protocol/bytes/numbers.js';
 import { invalidExpire, SYNTAX_ERROR } from '../protocol/refusals/common.js';
 import {
@@ -36,7 +35,7 @@ import { RdbWriter } from './rdb/writer.js';
 import type { KeyMetadata } from './values/format.js';
 import { compressorOf, formatOf, readerFor } from './values/formats.js';
 import { LACKED_TYPES } from './values/redis.js';
-import { losesSign } from './values/sorted-set.js';
+import { packAsValkey } from './values/sorted-set.js';
 
 const dump = command(
   {
@@ -145,10 +144,8 @@ function restoreKey(call: Call): void {
     call.keyspace.releaseEntry(ref);
     if (options.replace && call.db.deleteEvenExpired(call.buffer, start, end)) reportDeleted(call);
   } else {
+    if (call.isFromForeignPrimary) packAsValkey(call.keyspace, ref);
     call.db.deleteAndAdd(options.replace ? call.db.entryOf(call.buffer, start, end) : NONE, ref);
-    const isObeyedSet = call.mustObey && call.keyspace.entries.type(ref) === Type.zset;
-    if (isObeyedSet && losesSign(call.keyspace, openSortedSet(call.keyspace, ref)))
-      call.resultVaries();
     propagateRestore(call, options.absoluteTtl ? 0n : expireAtMs, ref);
     call.changed(1, EventClass.generic, 'restore');
   }

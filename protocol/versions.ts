@@ -65,3 +65,6 @@ export function firstVersion(feature: Versioned, product: 'valkey' | 'redis'): s
   const isShared = versionNumber(actualSince) <= versionNumber(FORK);
   return product === 'valkey' || isShared ? actualSince : null;
 }
+
+/** The first Valkey that keeps large sorted sets in a B+ tree. */
+export const BTREE_VERSION = versionNumber('9.2.0');

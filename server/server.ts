@@ -112,10 +112,17 @@ export class ServerCall extends ClientCall {
     return mayBeOwn ? super.originVersion : loading.valkeyVersion;
   }
 
+  override get isFromForeignPrimary(): boolean {
+    return this.client.isPrimary && !this.server.primaryLink.handshake.isPrimaryOwn;
+  }
+
   override resultVaries(): void {
     super.resultVaries();
-    if (this.mustObey)
-      this.server.primaryLink.varyingResults.report(this.entry?.fullName ?? '', this.client);
+    const { log, stats } = this.server.context;
+    if (this.mustObey && stats.inexactWrites++ === 0)
+      log.warning(
+        `The result of a '${this.entry?.fullName}' may differ from that on the server that first ran it. INFO counts such writes in inexact_replayed_writes.`,
+      );
   }
 
   override checkDerivedKeys(name: Uint8Array, slotError: Refusal | null): void {

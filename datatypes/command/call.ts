@@ -141,9 +141,14 @@ export abstract class Call extends RequestArguments {
     return Number.POSITIVE_INFINITY;
   }
 
+  /** Whether the request comes from a primary that is not valkey-ts. */
+  get isFromForeignPrimary(): boolean {
+    return false;
+  }
+
   /**
-   * Reports that the result of this write depends on the server that runs it. A primary propagates the result, and a replica
-   * of another server gets that server's by a full sync.
+   * Reports that the result of this write depends on the system that runs it, so that two Valkeys may disagree too. A primary
+   * propagates the result. A replica keeps its own, and counts the write.
    */
   resultVaries(): void {
     this.effects.propagatesResults = true;

@@ -4,7 +4,6 @@ import {
   boundsOf,
   type Geohash,
   geohashAt,
-  LATITUDE_MAX,
   neighbour,
   STEPS_MAX,
 } from '../../protocol/geohash.js';
@@ -51,17 +50,11 @@ const DIRECTIONS: readonly (readonly [number, number])[] = [
   [-1, -1],
 ];
 
-/** Whether the centre lies beyond all geohashes, as that of a polygon near a pole can. */
-export function isPolar({ centre }: Shape): boolean {
-  return Math.abs(centre.latitude) > LATITUDE_MAX;
-}
-
 /** The geohashes that may contain members inside a shape, each once, in the order in which they are searched. */
 export function geohashesCovering(shape: Shape): Geohash[] {
   const { centre, bounds } = shape;
-  // The four geohashes of the first step cover the earth.
-  let step = isPolar(shape) ? 1 : stepFor(shape.reachM, centre.latitude);
-  let middle = geohashAt(centre.longitude, isPolar(shape) ? 0 : centre.latitude, step);
+  let step = stepFor(shape.reachM, centre.latitude);
+  let middle = geohashAt(centre.longitude, centre.latitude, step);
   if (step > 1 && reachesBeyond(middle, bounds)) {
     step--;
     middle = geohashAt(centre.longitude, centre.latitude, step);

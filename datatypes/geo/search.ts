@@ -10,17 +10,20 @@ import {
   scoreCount,
 } from '../../protocol/geohash.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
+import { versionNumber } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import type { HeapGuard } from '../heap.js';
 import type { LargeSortedSet } from '../sorted-set/large.js';
 import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
 import { newLargeSet } from '../sorted-set/value.js';
+import { sortedRange } from '../store/partial-sort.js';
 import { formatDistance, isDoubtful, preciseDistance } from './distance.js';
 import type { Search } from './options.js';
-import { geohashesCovering, isPolar } from './search-areas.js';
+import { geohashesCovering } from './search-areas.js';
 import type { Shape } from './shape.js';
 
+const POLAR_FIX = versionNumber('9.1.5');
 const FIRST_BYTES = 256;
 /** The heap that a member takes in the arrays of `FoundMembers`, with room to grow; and again to be sorted. */
 const MEMBER_BYTES = 64;
@@ -88,12 +91,13 @@ class FoundMembers {
     return most < size ? all.slice(0, most) : all;
   }
 
-  /** Whether a member was left out that is as far away as the last chosen one. */
-  splitsTie(chosen: readonly number[]): boolean {
-    if (chosen.length === this.size) return false;
+  /** The members that are as far away as the last chosen one, if one of them was left out. */
+  splitTie(chosen: readonly number[]): readonly number[] {
+    if (chosen.length === this.size) return [];
     const lastM = this.distanceM(chosen.at(-1) as number);
-    const tied = this.distancesM.filter((metres) => isDoubtful(metres, lastM));
-    return tied.length > chosen.filter((i) => isDoubtful(this.distanceM(i), lastM)).length;
+    const isTied = (i: number): boolean => isDoubtful(this.distanceM(i), lastM);
+    const tied = this.distancesM.keys().filter(isTied).toArray();
+    return tied.length > chosen.filter(isTied).length ? tied : [];
   }
 
   score(i: number): number {
@@ -167,7 +171,38 @@ export function runSearch(call: Call, set: SortedSet | null, search: Search, eve
   if (set !== null && shape !== null) find(set, shape, most, found);
   const chosen = found.chosen(search);
   if (storeAt === 0) replyFound(call.reply, found, chosen, search);
-  else storeFound(call, found, chosen, search, event);
+  else
+    storeFound(
+      call,
+      found,
+      call.mustObey ? asChosenAtOrigin(call, found, chosen, search) : chosen,
+      search,
+      event,
+    );
+}
+
+/** Chooses among members at equal distances as Valkey has, and reports what depends on its system. */
+function asChosenAtOrigin(
+  call: Call,
+  found: FoundMembers,
+  chosen: readonly number[],
+  { order, shape, storesDistance }: Search,
+): readonly number[] {
+  const tied = found.splitTie(chosen);
+  // The last digit of a distance depends on the C library, and on the processor.
+  const isRounded =
+    (storesDistance && chosen.length > 0) ||
+    tied.some((i) => found.score(i) !== found.score(tied[0] as number));
+  if (isRounded || (shape?.isPolar && call.originVersion < POLAR_FIX)) call.resultVaries();
+  if (tied.length === 0) return chosen;
+  const sign = order === 'descending' ? -1 : 1;
+  const keys = Float64Array.from(
+    { length: found.size },
+    (_, i) => sign * preciseM(found, i, shape),
+  );
+  const compare = (one: number, other: number): number =>
+    (keys[one] as number) - (keys[other] as number);
+  return [...sortedRange(found.size, compare, 0, chosen.length)];
 }
 
 function replyFound(
@@ -216,7 +251,4 @@ function storeFound(
   storeSortedSet(call, storeAt, result, event, chosen.length);
   // Valkey rounds some distances differently, chooses other members among equal ones, and misses some near the poles.
   call.effects.propagatesResults = true;
-  if (!call.mustObey || shape === null) return;
-  if ((storesDistance && chosen.length > 0) || found.splitsTie(chosen) || isPolar(shape))
-    call.resultVaries();
 }

@@ -1,6 +1,6 @@
 /** The shapes of a search: circles, boxes and polygons. */
 
-import type { Bounds, Position } from '../../protocol/geohash.js';
+import { type Bounds, LATITUDE_MAX, type Position } from '../../protocol/geohash.js';
 import {
   angleOf,
   distance,
@@ -18,6 +18,8 @@ export interface Shape {
   /** About how far the shape extends from its centre, in metres. */
   readonly reachM: number;
   readonly bounds: Bounds;
+  /** Whether it is a polygon whose mean lies beyond all geohashes. Valkey before 9.1.5 then searches a random area. */
+  readonly isPolar?: boolean;
   /** The distance of a position from the centre, in metres; NaN when it is outside. */
   distanceInside(longitude: number, latitude: number): number;
 }
@@ -116,12 +118,16 @@ export function box(centre: Position, widthM: number, heightM: number): Shape {
   };
 }
 
-/** A polygon in the plane of longitudes and latitudes. Its centre is the mean of its corners on the sphere. */
+/** A polygon in the plane of longitudes and latitudes. Its centre is the mean of its corners on the sphere, or else of its bounds. */
 export function polygon(corners: readonly Position[]): Shape {
   const bounds = boundsOfCorners(corners);
-  const centre = middleOf(corners);
+  const mean = middleOf(corners);
+  const isPolar = Math.abs(mean.latitude) > LATITUDE_MAX;
+  const { east, north, south, west } = bounds;
+  const centre = isPolar ? { longitude: (west + east) / 2, latitude: (south + north) / 2 } : mean;
   return {
     centre,
+    isPolar,
     reachM: reachOf(centre, bounds),
     bounds,
     distanceInside: (longitude, latitude) =>

@@ -4,6 +4,7 @@ import { equalBytes } from '../../protocol/bytes/compare.js';
 import { DB_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import { SAME_OBJECT } from '../../protocol/refusals/keys.js';
 import { integer, key, keyArg, word } from '../../protocol/spec.js';
+import { FIXED_VERSION } from '../../protocol/versions.js';
 import { ArgumentList } from '../command/argument-list.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
@@ -142,7 +143,8 @@ function copyKey(call: Call): boolean {
   const taken = call.write(2, target);
   if (taken !== NONE && !replace) return false;
   // Valkey before 9.1.3 leaves expired fields out, but only on the primary.
-  if (call.mustObey && hasExpiredFields(call, source)) call.resultVaries();
+  const mayOmit = call.isFromForeignPrimary && call.originVersion < FIXED_VERSION;
+  if (mayOmit && hasExpiredFields(call, source)) call.resultVaries();
   putCopy(call, source, target, 2, taken, false);
   call.effects.changed(target, call.bytes(2), 1);
   call.effects.notify(target, EventClass.generic, 'copy_to', call.bytes(2));

@@ -37,7 +37,8 @@ import { HeapBytes } from '../heap.js';
 import { patternSlot } from '../keyspace/slots.js';
 import { NONE } from '../store/arena.js';
 import { ByteStrings } from '../store/byte-strings.js';
-import { Type } from '../store/entry.js';
+import { Encoding, Type } from '../store/entry.js';
+import { sortedRange } from '../store/partial-sort.js';
 import { indexesBelow, sortedIndexes } from '../store/radix-sort.js';
 import { PatternLookup, readPattern, type SortPattern } from './pattern.js';
 import { type ElementVisitor, makeList, SORT_SOURCES, type SortElements } from './sources.js';
@@ -236,7 +237,13 @@ function sortBy(call: Call, options: SortOptions): void {
     // A set has no order. To store the same list on every replica, and for scripts, its elements are sorted after all.
     const sorting = skipsSorting ? { ...options, by: null, alpha: true } : options;
     from.show(0, from.size, false, collect);
-    chosen = firstOf(call, elements, sorting, span.from + span.count).subarray(span.from);
+    const hasOrder =
+      type === Type.list ||
+      (type === Type.set && call.keyspace.entries.encoding(ref) !== Encoding.hashtable);
+    const to = span.from + span.count;
+    chosen = sorting.alpha
+      ? rangeByStrings(call, elements, sorting, { from: span.from, to, hasOrder })
+      : firstByNumbers(call, elements, sorting, to).subarray(span.from);
   }
   if (options.storeAt > 0) storeSorted(call, elements, chosen, options);
   else replySorted(call, elements, chosen, options);
@@ -266,12 +273,6 @@ function spanOf({ offset, count }: SortOptions, size: number): { from: number; c
 }
 
 /** Sorts the elements. Returns the indexes of the first `count`. @throws {Refusal} SORT_NOT_NUMERIC. */
-function firstOf(call: Call, elements: ByteStrings, options: SortOptions, count: number) {
-  return options.alpha
-    ? firstByStrings(call, elements, options, count)
-    : firstByNumbers(call, elements, options, count);
-}
-
 function firstByNumbers(
   call: Call,
   elements: ByteStrings,
@@ -334,12 +335,18 @@ function zeroIn(bytes: Uint8Array, start: number, end: number): number {
 /**
  * Sorts by strings. Missing ones come first. As in Valkey, a string ends at its first zero byte unless the
  * result is stored.
+ *
+ * @param hasOrder - Whether every server finds the elements in the same order. Valkey takes those of a sorted set from a hash table.
  */
-function firstByStrings(
+function rangeByStrings(
   call: Call,
   elements: ByteStrings,
   { by, descending, storeAt }: SortOptions,
-  count: number,
+  {
+    from,
+    to,
+    hasOrder,
+  }: { readonly from: number; readonly to: number; readonly hasOrder: boolean },
 ): Uint32Array {
   const missing = new Uint8Array(elements.count);
   const strings = call.keyspace.singleton(SortScratch).weights;
@@ -360,16 +367,22 @@ function firstByStrings(
   const compare = (one: number, other: number): number =>
     sign * compareStrings(strings, one, other);
   if (by === null || storeAt === 0 || !call.mustObey)
-    return sortedIndexes(prefixes, compare, count);
+    return sortedIndexes(prefixes, compare, to).subarray(from);
   // A tie with the first element that is left out counts too.
-  const sorted = sortedIndexes(prefixes, compare, Math.min(count + 1, elements.count));
+  const sorted = sortedIndexes(prefixes, compare, Math.min(to + 1, elements.count));
   const tiesWithPrevious = (one: number, i: number): boolean => {
     const other = sorted[i] as number;
     const isTie = missing[one] === missing[other] && compare(one, other) === 0;
     return isTie && compareStrings(elements, one, other) !== 0;
   };
-  if (sorted.subarray(1).some(tiesWithPrevious)) call.resultVaries();
-  return sorted.subarray(0, count);
+  const hasTie = sorted.subarray(1).some(tiesWithPrevious);
+  // Without LIMIT, Valkey uses the C library's sort. Only some of those are stable, as ours is.
+  const isLimited = to - from < elements.count;
+  if (hasTie && !(isLimited && hasOrder)) call.resultVaries();
+  if (!isLimited) return sorted;
+  const byWeight = (one: number, other: number): number =>
+    (prefixes[one] as number) - (prefixes[other] as number) || compare(one, other);
+  return sortedRange(elements.count, byWeight, from, to);
 }
 
 /**

@@ -234,8 +234,7 @@ export function storeCombined(call: Call, operation: Operation, mayCount = false
   const combination = readCombination(call, 2, name, operation, mayCount);
   storeSortedSet(call, 1, combine(call, operation, combination), name);
   const { counts, hasNaN } = combination;
-  if (hasNaN) call.resultVaries();
-  if (counts) call.effects.propagatesResults = true;
+  if (counts || hasNaN) call.effects.propagatesResults = true;
   if (counts || (hasNaN && call.speaksRedis)) call.effects.usedNewerSyntax('translated');
 }
 

@@ -3,7 +3,9 @@ import { equalsIgnoreCase, toLatin1, untilZero } from '../../protocol/bytes/byte
 import { compareBytes } from '../../protocol/bytes/compare.js';
 import { formatDouble, parseHexadecimal, parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
+import { BTREE_VERSION } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
+import { LargeSortedSet } from './large.js';
 import type { MemberTest, SortedSet } from './sorted-set.js';
 
 /** A range by score or by member. */
@@ -109,14 +111,32 @@ export function spanOf(set: SortedSet, range: MemberRange, backwards: boolean): 
   if ('min' in range) return spanOfScores(set, range, backwards);
   const notBelow: MemberTest = (bytes, start, end) => !range.isBelow(bytes, start, end);
   const notAbove: MemberTest = (bytes, start, end) => !range.isAbove(bytes, start, end);
-  // Decides only when scores differ, where ranges by member are undefined. Valkey has the same check.
-  if (!endFits(set, notBelow, true) || !endFits(set, notAbove, false)) return NOTHING;
-  if (backwards) {
-    const from = set.countWhileBack(0, range.isAbove);
-    return { from, count: set.countWhileBack(from, notBelow) };
+  // Ranges by member are undefined when scores differ. The result is then that of a listpack in Valkey, which has this check too.
+  const lowest = scoreOfEnd(set, notAbove, false);
+  const highest = scoreOfEnd(set, notBelow, true);
+  if (Number.isNaN(lowest) || Number.isNaN(highest)) return NOTHING;
+  const [isBefore, isInside] = backwards ? [range.isAbove, notBelow] : [range.isBelow, notAbove];
+  const count = lowest === highest ? countInOrder : countOneByOne;
+  const from = count(set, 0, backwards, isBefore);
+  return { from, count: count(set, from, backwards, isInside) };
+}
+
+function countInOrder(set: SortedSet, from: number, backwards: boolean, test: MemberTest): number {
+  return backwards ? set.countWhileBack(from, test) : set.countWhile(from, test);
+}
+
+const MEMBERS_PER_WALK = 64;
+
+/** As `countInOrder`, for members that a binary search cannot find. */
+function countOneByOne(set: SortedSet, from: number, backwards: boolean, test: MemberTest): number {
+  let [rank, passes] = [from, true];
+  while (passes && rank < set.size) {
+    set.walk(rank, Math.min(MEMBERS_PER_WALK, set.size - rank), backwards, (bytes, start, end) => {
+      passes &&= test(bytes, start, end);
+      if (passes) rank++;
+    });
   }
-  const from = set.countWhile(0, range.isBelow);
-  return { from, count: set.countWhile(from, notAbove) };
+  return rank - from;
 }
 
 function spanOfScores(set: SortedSet, bounds: ScoreBounds, backwards: boolean): RankSpan {
@@ -127,7 +147,7 @@ function spanOfScores(set: SortedSet, bounds: ScoreBounds, backwards: boolean): 
   return { from: backwards ? set.size - upTo : below, count: upTo - below };
 }
 
-/** Whether the scores differ. A range by member then depends on the encoding, which may differ on a replica. */
+/** Whether the scores differ. A range by member may then differ on a replica. */
 export function hasMixedScores(set: SortedSet): boolean {
   let lowest = 0;
   set.walk(0, 1, false, (_bytes, _start, _end, score) => {
@@ -136,13 +156,18 @@ export function hasMixedScores(set: SortedSet): boolean {
   return set.countBelow(lowest, true) < set.size;
 }
 
-/** Whether the first or, with `last`, the last member passes a test. */
-function endFits(set: SortedSet, test: MemberTest, last: boolean): boolean {
-  let fits = false;
-  set.walk(0, 1, last, (bytes, start, end) => {
-    fits = test(bytes, start, end);
+/** The score of the first or, with `last`, the last member; NaN if that member fails a test. */
+function scoreOfEnd(set: SortedSet, test: MemberTest, last: boolean): number {
+  let found = NaN;
+  set.walk(0, 1, last, (bytes, start, end, score) => {
+    if (test(bytes, start, end)) found = score;
   });
-  return fits;
+  return found;
+}
+
+/** Whether a range by member has depended on the random levels of a skiplist, which Valkey had before 9.2. */
+export function dependsOnSkiplist({ originVersion }: Call, set: SortedSet): boolean {
+  return originVersion < BTREE_VERSION && set instanceof LargeSortedSet && hasMixedScores(set);
 }
 
 /** Applies LIMIT to a span. A negative count means all members, a negative offset none. */

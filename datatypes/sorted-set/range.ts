@@ -1,5 +1,6 @@
 /** ZRANGE, ZRANGESTORE and the older range commands. */
 
+import { copied } from '../../protocol/bytes/byte-views.js';
 import { LIMIT_NEEDS_RANGE, WITHSCORES_WITH_LEX } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
@@ -18,6 +19,7 @@ import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { LargeSortedSet } from './large.js';
 import {
+  dependsOnSkiplist,
   hasMixedScores,
   limitSpan,
   type RankSpan,
@@ -30,7 +32,13 @@ import {
 import { replySpan } from './reply.js';
 import type { SortedSet } from './sorted-set.js';
 import { storeSortedSet } from './store-result.js';
-import { copyToLarge, negativeZeroMember, newLargeSet, readSortedSet } from './value.js';
+import {
+  copyToLarge,
+  mayBePacked,
+  negativeZeroMember,
+  newLargeSet,
+  readSortedSet,
+} from './value.js';
 
 type RangeBy = 'rank' | 'score' | 'lex';
 
@@ -107,6 +115,29 @@ function readSpan(call: Call, { keyAt }: RangeForm, request: RangeRequest) {
 function countsFromEnd({ originVersion }: Call, set: SortedSet): boolean {
   const hasBug = originVersion >= versionNumber('8.0.0') && originVersion < FIXED_VERSION;
   return hasBug && set instanceof LargeSortedSet;
+}
+
+/** Valkey adds the first members of a result to a listpack, which stores -0 as 0, unless it knows that they are too many. */
+function dropSignsAsValkey(
+  { keyspace }: Call,
+  result: LargeSortedSet,
+  request: RangeRequest,
+): void {
+  const { zsetMaxListpackEntries } = keyspace.settings;
+  if (request.by === 'rank' && result.size > zsetMaxListpackEntries) return;
+  const zeros: Uint8Array[] = [];
+  let isPacked = true;
+  const count = Math.min(result.size, zsetMaxListpackEntries);
+  result.walk(0, count, request.backwards, (bytes, start, end, score) => {
+    isPacked &&= mayBePacked(keyspace, 1, end - start);
+    if (isPacked && Object.is(score, -0)) zeros.push(copied(bytes, start, end));
+  });
+  for (const member of zeros) {
+    result.find(member, 0, member.length);
+    result.removeFound();
+    result.find(member, 0, member.length);
+    result.insert(member, 0, member.length, 0);
+  }
 }
 
 function replyRange(call: Call, form: RangeForm): void {
@@ -272,12 +303,19 @@ const zrangestore = command(
     const set = readSortedSet(call, 2);
     if (set === null) return storeSortedSet(call, 1, newLargeSet(call.keyspace), 'zrangestore');
     const { from, count } = findSpan(set);
-    if (request.offset < 0 || (request.by === 'lex' && hasMixedScores(set))) call.resultVaries();
-    const rank = request.backwards ? set.size - from - count : from;
-    const result = copyToLarge(call.keyspace, set, rank, count);
-    // Valkey may begin even a large result as a listpack, which stores -0 as 0.
-    if ((call.effects.propagates || call.mustObey) && negativeZeroMember(result) !== null)
-      call.resultVaries();
+    const { backwards, by, offset } = request;
+    if (by === 'lex' && dependsOnSkiplist(call, set)) call.resultVaries();
+    if (offset < 0 || (by === 'lex' && hasMixedScores(set))) call.effects.propagatesResults = true;
+    const result = copyToLarge(
+      call.keyspace,
+      set,
+      backwards ? set.size - from - count : from,
+      count,
+    );
+    if ((call.effects.propagates || call.mustObey) && negativeZeroMember(result) !== null) {
+      call.effects.propagatesResults = true;
+      if (Number.isFinite(call.originVersion)) dropSignsAsValkey(call, result, request);
+    }
     storeSortedSet(call, 1, result, 'zrangestore');
   },
 );

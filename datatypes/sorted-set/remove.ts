@@ -5,6 +5,7 @@ import { type Command, command, FAST_PATH } from '../command/command.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import {
+  dependsOnSkiplist,
   hasMixedScores,
   type RankSpan,
   readLexRange,
@@ -114,7 +115,7 @@ const zremrangebylex = command(
     removeSpan(call, 'zremrangebylex', (set) => {
       const span = spanOf(set, range, false);
       const { count, from } = span;
-      if (call.mustObey && hasMixedScores(set)) call.resultVaries();
+      if (dependsOnSkiplist(call, set)) call.resultVaries();
       else if (count > 0 && call.effects.propagates && hasMixedScores(set))
         call.effects.propagateAs([
           'ZREMRANGEBYRANK',

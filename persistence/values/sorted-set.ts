@@ -63,9 +63,18 @@ const TEXT_INFINITE = 254;
 const TEXT_MINUS_INFINITE = 255;
 
 /** Whether Valkey would convert the set to a listpack when it loads it, and so turn a score of -0 into 0. */
-export function losesSign(keyspace: Keyspace, set: SortedSet): boolean {
+function losesSign(keyspace: Keyspace, set: SortedSet): boolean {
   if (!(set instanceof LargeSortedSet) || !mayBePacked(keyspace, set.size, 0)) return false;
   return negativeZeroMember(set) !== null && fitsListpack(keyspace, set);
+}
+
+/** Converts a value that stayed a large sorted set only for the sign of a zero, as a Valkey that has loaded it does. */
+export function packAsValkey(keyspace: Keyspace, ref: Ref): void {
+  const { entries } = keyspace;
+  if (entries.type(ref) !== Type.zset || !losesSign(keyspace, openSortedSet(keyspace, ref))) return;
+  const { encoding, value } = encodeSortedSet(keyspace, keyspace.collection(ref, LargeSortedSet));
+  entries.setValue(ref, value);
+  entries.setEncoding(ref, encoding);
 }
 
 function writeAsListpack({ arena }: Keyspace, set: SortedSet, out: RdbWriter): void {

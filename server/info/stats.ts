@@ -97,6 +97,7 @@ function replies({
   context: { stats },
 }: Server): string {
   return infoLines`unexpected_error_replies:${stats.unexpectedErrors + stats.errorRepliesToPeers}\r
+inexact_replayed_writes:${stats.inexactWrites}\r
 total_error_replies:${stats.errorReplies}\r
 dump_payload_sanitizations:0\r
 total_reads_processed:${stats.readsProcessed}\r

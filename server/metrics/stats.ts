@@ -35,6 +35,8 @@ export class Stats {
   unexpectedErrors = 0;
   /** Errors for requests of a primary, a replica or the append-only file, none of which expects a reply. */
   errorRepliesToPeers = 0;
+  /** Writes of a primary or the append-only file that may have had another result there: see `Call.resultVaries`. */
+  inexactWrites = 0;
   evictedKeys = 0;
   evictedClients = 0;
   queryBufferLimitDisconnections = 0;

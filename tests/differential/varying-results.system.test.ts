@@ -33,57 +33,71 @@ const MIXED = `ZADD z ${many(300, (i) => `${(i * 37) % 101} m${i}`)}`;
 const STREAM = ['XADD x 1-1 f v', 'XADD x 5-1 f v', 'XADD x 9-1 f v', 'XGROUP CREATE x g 0'];
 const MAX = 2n ** 63n - 1n;
 
-/** With `isExact`, a replay gives Valkey's result. `resyncs` is whether a replica asks for a full sync. */
-const CASES: Record<string, { requests: string[]; isExact: boolean; resyncs: boolean }> = {
-  'a term of 0 × inf': { requests: TERMS, isExact: true, resyncs: true },
-  'negative offsets': { requests: OFFSETS, isExact: true, resyncs: true },
+/** With `isExact`, a replay gives this Valkey's result. `varies` is whether another Valkey may have another, which INFO counts. */
+const CASES: Record<string, { requests: string[]; isExact: boolean; varies: boolean }> = {
+  'a term of 0 × inf': { requests: TERMS, isExact: true, varies: false },
+  'negative offsets': { requests: OFFSETS, isExact: true, varies: false },
   'BYLEX on mixed scores': {
     requests: [MIXED, 'ZRANGESTORE r z [m2 [m7 BYLEX'],
     isExact: false,
-    resyncs: true,
+    varies: true,
   },
   'ZREMRANGEBYLEX on mixed scores': {
     requests: [MIXED, 'ZREMRANGEBYLEX z - [m7'],
     isExact: false,
-    resyncs: true,
+    varies: true,
   },
   'the sign of zero in ZRANGESTORE': {
-    requests: [LARGE, 'ZADD z -0 zero', 'ZRANGESTORE r z -inf +inf BYSCORE'],
-    isExact: false,
-    resyncs: true,
-  },
-  'the sign of zero in RESTORE': {
     requests: [
       LARGE,
       'ZADD z -0 zero',
-      'ZREMRANGEBYRANK z 3 -1',
-      "EVAL return(redis.call('RESTORE','r',0,redis.call('DUMP','z'))) 0",
+      'ZRANGESTORE r z -inf +inf BYSCORE',
+      'ZRANGESTORE back z +inf -inf BYSCORE REV',
+      'ZRANGESTORE ranks z 0 -1',
     ],
-    isExact: false,
-    resyncs: true,
+    isExact: true,
+    varies: false,
   },
   STOREDIST: {
     requests: [PLACES, 'GEOSEARCHSTORE r g FROMLONLAT 40 30 BYRADIUS 9000 km STOREDIST'],
     isExact: false,
-    resyncs: true,
+    varies: true,
   },
   'a COUNT among equal distances': {
     requests: [
       `GEOADD g ${many(40, (i) => `${i % 2} 1 p${i}`)}`,
       'GEORADIUS g 0 0 900 km COUNT 9 STORE r',
     ],
-    isExact: false,
-    resyncs: true,
+    isExact: true,
+    varies: false,
   },
   'SORT by equal weights': {
     requests: [`SADD s ${many(300, (i) => `m${i}`)}`, 'SORT s BY none_* ALPHA STORE r'],
     isExact: false,
-    resyncs: true,
+    varies: true,
   },
   'SORT of a list by equal weights': {
     requests: ['RPUSH l c a d b', 'MSET w_a 1 w_b 1 w_c 1', 'SORT l BY w_* ALPHA DESC STORE r'],
     isExact: true,
-    resyncs: true,
+    varies: true,
+  },
+  'SORT of a list by equal weights, with LIMIT': {
+    requests: [
+      `RPUSH l ${many(100, (i) => `m${i}`)}`,
+      `MSET ${many(90, (i) => `w_m${i} ${i % 4}`)}`,
+      'SORT l BY w_* ALPHA LIMIT 15 30 STORE r',
+    ],
+    isExact: true,
+    varies: false,
+  },
+  'BYLEX on mixed scores of a listpack': {
+    requests: [
+      'ZADD z 0 b 0 d 1 a 1 c 2 e',
+      'ZRANGESTORE r z [a [c BYLEX',
+      'ZREMRANGEBYLEX z [c [e',
+    ],
+    isExact: true,
+    varies: false,
   },
   'stores without a tie': {
     requests: [
@@ -96,7 +110,7 @@ const CASES: Record<string, { requests: string[]; isExact: boolean; resyncs: boo
       'SORT l BY w_* ALPHA LIMIT 0 3 STORE sorted',
     ],
     isExact: true,
-    resyncs: false,
+    varies: false,
   },
   'streams, HyperLogLogs, LSET and zeros': {
     requests: [
@@ -123,7 +137,7 @@ const CASES: Record<string, { requests: string[]; isExact: boolean; resyncs: boo
       `EVAL return(redis.call('RESTORE','r','${MAX}',redis.call('DUMP','l'))) 0`,
     ],
     isExact: true,
-    resyncs: false,
+    varies: false,
   },
 };
 
@@ -153,6 +167,10 @@ async function startPair(t) {
   return { fullSyncs, isEqual, replica, valkey };
 }
 
+async function inexactWrites(server): Promise<number> {
+  return Number(/inexact_replayed_writes:(\d+)/.exec(await server.call('INFO', 'stats'))[1]);
+}
+
 /** @param version - Replaces that in the base file. */
 function copyOfAof(t, directory: string, version: string): string {
   const dir = folder(t);
@@ -165,32 +183,47 @@ function copyOfAof(t, directory: string, version: string): string {
 }
 
 t.jobs = 4;
-for (const [name, { isExact, requests, resyncs }] of Object.entries(CASES)) {
+for (const [name, { isExact, requests, varies }] of Object.entries(CASES)) {
   t.test(name, { skip }, async (t) => {
     const { fullSyncs, isEqual, replica, valkey } = await startPair(t);
     for (const request of requests) await valkey.ask(request);
-    await until(async () => (await fullSyncs()) === (resyncs ? 2 : 1));
-    await until(isEqual);
-    if (!resyncs) t.equal(replica.engine.primaryLink.varyingResults.pending, null);
-    t.notMatch(await replica.call('INFO', 'replication'), /replica_lacks_data:\w/);
+    t.equal(await valkey.ask('WAIT 1 0'), ':1\r\n');
+    t.equal(await inexactWrites(replica), Number(varies));
+    t.match(await replica.call('INFO', 'replication'), 'master_link_status:up');
+    t.equal(await fullSyncs(), 1);
     if (!isExact) return;
+    t.ok(await isEqual());
     const config = { ...DEBUG, dir: copyOfAof(t, valkey.directory, '9.1.1'), appendonly: 'yes' };
     const { call } = await startServer(t, { config });
     t.equal(await call('DEBUG', 'DIGEST'), await valkey.digest(), 'from the AOF');
   });
 }
 
-t.test('COPY of a hash with expired fields', { skip }, async (t) => {
+t.test('the sign of zero in RESTORE', { skip }, async (t) => {
   const { isEqual, replica, valkey } = await startPair(t);
-  await valkey.ask('DEBUG SET-ACTIVE-EXPIRE 0');
-  await valkey.ask('HSET h a 1');
-  await valkey.ask('HSETEX h PX 20 FIELDS 1 b 2');
-  await until(async () => (await valkey.ask('HEXISTS h b')) === ':0\r\n');
-  await valkey.ask('COPY h c');
-  await valkey.ask('DEL h');
-  await until(async () => (await replica.call('HLEN', 'c').catch(String)) === 1);
+  for (const request of [LARGE, 'ZADD z -0 zero', 'ZREMRANGEBYRANK z 3 -1'])
+    await valkey.ask(request);
+  await valkey.ask("EVAL return(redis.call('RESTORE','r',0,redis.call('DUMP','z'))) 0");
+  await valkey.ask('WAIT 1 0');
+  t.strictSame([await replica.call('ZSCORE', 'r', 'zero'), await inexactWrites(replica)], ['0', 0]);
   t.ok(await isEqual());
 });
+
+t.test(
+  'COPY of a hash with expired fields keeps them, as on a Valkey replica',
+  { skip },
+  async (t) => {
+    const { replica, valkey } = await startPair(t);
+    await valkey.ask('DEBUG SET-ACTIVE-EXPIRE 0');
+    await valkey.ask('HSET h a 1');
+    await valkey.ask('HSETEX h PX 20 FIELDS 1 b 2');
+    await until(async () => (await valkey.ask('HEXISTS h b')) === ':0\r\n');
+    await valkey.ask('COPY h c');
+    await valkey.ask('DEL h');
+    await valkey.ask('WAIT 1 0');
+    t.strictSame([await replica.call('HKEYS', 'c'), await inexactWrites(replica)], [['a'], 1]);
+  },
+);
 
 t.test(
   'an AOF of a version with the fixes gets them, as does one that may be ours',
@@ -206,7 +239,7 @@ t.test(
   },
 );
 
-t.test('a replica of valkey-ts needs no full sync', async (t) => {
+t.test('a replica of valkey-ts gets exact results', async (t) => {
   const primary = await startPrimary(t);
   const replica = await startReplica(t, primary);
   const log = recordLog(replica);
@@ -220,4 +253,5 @@ t.test('a replica of valkey-ts needs no full sync', async (t) => {
   t.equal(await replica.call('DEBUG', 'DIGEST'), await primary.call('DEBUG', 'DIGEST'));
   t.equal(await fieldOf(primary, 'sync_full'), syncs);
   t.notMatch(log(), /may differ/);
+  t.equal(await inexactWrites(replica), 0);
 });

@@ -121,6 +121,7 @@ export class Replayer {
     });
     copy.modules.copyFrom(original.modules);
     copy.lifecycle.start();
+    copy.primaryLink.handshake.isPrimaryOwn = true;
     const client = copy.clients.connect(new Primary());
     Object.assign(client, { isPrimary: true, mustObey: true });
     Object.assign(client.login, { user: null, isAuthenticated: true });

@@ -31,7 +31,6 @@ import type { FullSyncReceiver } from './full-sync.js';
 import type { MissingData } from './missing-data.js';
 import type { PrimaryStream } from './primary-stream.js';
 import { RdbChannel } from './rdb-channel.js';
-import { VaryingResults } from './varying-results.js';
 
 const TICK_MS = 1000;
 /** The limit for a line of the handshake. */
@@ -62,7 +61,6 @@ interface DatabasePosition extends ReplicationPosition {
 
 export class PrimaryLink implements HandshakeHost {
   readonly handshake = new ReplicaHandshake(this);
-  readonly varyingResults: VaryingResults;
 
   private readonly context: ServerContext;
   private readonly parts: PrimaryLinkParts;
@@ -87,7 +85,6 @@ export class PrimaryLink implements HandshakeHost {
   constructor(context: ServerContext, parts: PrimaryLinkParts) {
     this.context = context;
     this.parts = parts;
-    this.varyingResults = new VaryingResults(context, this);
     parts.clients.whenGone((client) => {
       if (client === parts.primaryStream.client) this.lost();
     });
@@ -221,17 +218,12 @@ export class PrimaryLink implements HandshakeHost {
     this.forceFullResync('a write of the primary failed');
   }
 
-  /**
-   * The data differs from the primary's: drops the link, and asks for a full resync.
-   *
-   * @param isPaced - Whether the caller limits how often this happens, so that no backoff is needed.
-   */
-  forceFullResync(reason: string, isPaced = false): void {
+  /** The data differs from the primary's: drops the link, and asks for a full resync. */
+  forceFullResync(reason: string): void {
     if (!this.hasCachedPrimary) return;
     this.warning(`A full resynchronization is needed: ${reason}.`);
     this.discardCachedPrimary(reason);
-    if (isPaced) this.handshake.fail(this.nowMs);
-    else this.handshake.streamFailed(this.nowMs);
+    this.handshake.streamFailed(this.nowMs);
   }
 
   /** The dataset no longer matches its replication ID and offset. Valkey: replicationDiscardCachedPrimary. */

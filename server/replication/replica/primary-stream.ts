@@ -27,7 +27,7 @@ const TICK_MS = 1000;
 const SHOWN_BYTES = 256;
 
 /** Whether a replica is configured to have other data than its primary: it takes writes of its own, or evicts keys. */
-export function mayDiffer(values: ConfigValues): boolean {
+function mayDiffer(values: ConfigValues): boolean {
   const { maxmemory, maxmemoryPolicy, replicaIgnoreMaxmemory, replicaReadOnly } = values;
   const evicts = !replicaIgnoreMaxmemory && maxmemory > 0 && maxmemoryPolicy !== 'noeviction';
   return evicts || !replicaReadOnly;
