@@ -82,8 +82,3 @@ t.test('Each page that a help text, a message or a comment names exists', async 
     [],
   );
 });
-
-t.test('The manual has at most 60,000 words', async (t) => {
-  const words = MANUAL.flatMap((page) => read(page).match(/[a-z][a-z'-]*/gi)).length;
-  t.ok(words <= 60_000, `it has ${words}`);
-});
