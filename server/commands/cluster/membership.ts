@@ -210,6 +210,8 @@ export const MEMBERSHIP_COMMANDS: readonly Command[] = [
       name: 'cluster|replicate',
       since: '3.0.0',
       arity: -3,
+      // `NO ONE` deletes all data, and the functions with it.
+      flags: [...ADMINISTRATION.flags, 'noscript'],
       args: [
         oneOf('args', [
           text('node-id'),

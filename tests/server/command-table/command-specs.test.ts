@@ -20,7 +20,7 @@ const SPEC: CommandSpec = {
 };
 
 /** Commands whose arity or keys have changed with the options of Valkey 9.2, so that only their docs are compared. */
-const CHANGED = ['exec', 'move', 'sismember'];
+const CHANGED = ['cluster|replicate', 'exec', 'move', 'sismember'];
 
 function withoutNewerArguments({ arguments: all = [], ...rest }) {
   const kept = all.filter(({ since }) => !isNewer(since)).map(withoutNewerArguments);
