@@ -24,6 +24,8 @@ const TOLERATED_GAP_SHARE = 0.06;
 const INTOLERABLE_FRAGMENTATION = 4 / 3;
 /** A request of this length may need more memory than the arena reserves for any command. */
 const LONG_REQUEST_BYTES = 256 * 1024;
+/** A cache keeps page numbers free for this much, which a script or a short request may store. */
+const SPARE_BYTES = 64 * 1024 * 1024;
 /** Pause before asking the system for memory again: each attempt costs a full garbage collection. */
 const RETRY_PERIOD_MS = 100;
 /** Estimated memory of an element made from an argument, apart from its bytes. */
@@ -131,6 +133,8 @@ export class Maxmemory {
 
   /** Evicts keys if the limit is exceeded. Returns the error if the command must still not run, otherwise null. */
   refuse(client: Client, demands: Demands, request: Request): Refusal | null {
+    if (demands.isDenyOom && this.context.config.values.maxmemory !== 0)
+      this.evictForPages(request);
     if (this.mustReserve(request) && !this.reserve(client, demands, request)) {
       return this.context.arena.hasPageNumbers(bytesNeededBy(request)) ? NO_MEMORY : ARENA_FULL;
     }
@@ -146,7 +150,24 @@ export class Maxmemory {
   hasRoomFor(demands: Demands): boolean {
     if (this.context.config.values.maxmemory === 0 || this.isIgnored) return true;
     if (this.outOfMemory || this.overLimit.isExceeded || this.isExceeded()) return false;
-    return !demands.isDenyOom || !this.pagesExceed(INTOLERABLE_FRAGMENTATION);
+    if (!demands.isDenyOom) return true;
+    return (
+      this.context.arena.hasPageNumbers(SPARE_BYTES) && !this.pagesExceed(INTOLERABLE_FRAGMENTATION)
+    );
+  }
+
+  private get mayEvict(): boolean {
+    const { importMode, maxmemoryPolicy } = this.context.config.values;
+    return maxmemoryPolicy !== 'noeviction' && !importMode && !this.isIgnored;
+  }
+
+  /** Large values can use up the arena's page numbers before `maxmemory` is reached. */
+  private evictForPages(request: Request): void {
+    const bytes = SPARE_BYTES + bytesNeededBy(request) * (GUARANTEED_BYTES / LONG_REQUEST_BYTES);
+    while (!this.context.arena.hasPageNumbers(bytes) && this.mayEvict && !this.suspended) {
+      if (!this.reclaimSome() && !this.eviction.evictOne()) return;
+      this.parts.modules.reportKeyChanges();
+    }
   }
 
   /** `replica-ignore-maxmemory`: a replica deletes keys when its primary does. */
@@ -225,9 +246,8 @@ export class Maxmemory {
 
   /** Returns false when the limit stays exceeded, because there is no key to evict or eviction is off. */
   private makeRoom(needsMemory: boolean): boolean {
-    const { clock, config } = this.context;
-    const { importMode, maxmemoryPolicy } = config.values;
-    if (maxmemoryPolicy !== 'noeviction' && !importMode && !this.isIgnored) return this.evict();
+    const { clock } = this.context;
+    if (this.mayEvict) return this.evict();
     this.backlogBytes = 0;
     if (this.isIgnored) return true;
     if (!needsMemory) return false;

@@ -2,6 +2,7 @@ import type { Test } from 'tap';
 import t from 'tap';
 import { Eviction } from '../../../server/keyspace/eviction.js';
 import { setString, startKeyspace } from '../../helpers/keyspace.js';
+import { startServer } from '../../helpers/server.js';
 import { slowTest } from '../../helpers/slow.js';
 
 function startEviction(t: Test, maxmemoryPolicy: string, maxmemorySamples = 10) {
@@ -137,4 +138,26 @@ t.test('a change of policy discards the candidates of the old one', async (t) =>
   settings.maxmemoryPolicy = 'volatile-ttl';
   eviction.evictOne();
   t.strictSame(evicted, ['oldest', 'soonest']);
+});
+
+slowTest('a cache evicts when large values have used up the page numbers', async (t) => {
+  const config = { maxmemory: '100gb', 'maxmemory-policy': 'allkeys-lru' };
+  const { call, server } = await startServer(t, { config, replays: false });
+  const { arena } = server.engine.context;
+  // As if the arena had 120 of them.
+  Object.defineProperty(arena, 'pageNumbersLeft', {
+    get: () => arena.freePageNumbers.length + 120 - arena.bytes.length,
+  });
+  const value = Buffer.alloc(300_000);
+  for (let i = 0; i < 150; i++) {
+    await call('SET', `set${i}`, value);
+    await call('SETRANGE', `range${i}`, 1_100_000, 'x');
+  }
+  t.ok((await call('DBSIZE')) > 30);
+  t.matchStrict(await call('INFO', 'stats'), /evicted_keys:2\d\d/);
+  await call('CONFIG', 'SET', 'maxmemory-policy', 'noeviction');
+  const fill = async () => {
+    for (let i = 0; i < 120; i++) await call('SET', `more${i}`, value);
+  };
+  await t.rejects(fill(), /^OOM/);
 });
