@@ -63,6 +63,11 @@ export class Acceptor {
   }
 
   begin(accepted: net.Socket, handshake: Handshake): void {
+    // A connection that was reset has no address any more, and would be mistaken for others like it.
+    if (accepted.remotePort === undefined) {
+      accepted.destroy();
+      return handshake.failed(ENDED_EARLY);
+    }
     const ends = endsOf(accepted);
     // An earlier connection with the same ends is gone, even if Node has not said so yet.
     this.handshakes.get(ends)?.failed(ENDED_EARLY);

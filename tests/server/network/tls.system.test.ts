@@ -247,3 +247,35 @@ t.test('createServer listens with TLS on tls-port', { skip }, async (t) => {
   await server.close();
   await Promise.all([wire.closed(), plain.closed()]);
 });
+
+t.test(
+  'connections that are reset before their handshake each fail once',
+  { skip: noOpenssl },
+  async (t) => {
+    const authority = new Authority(t);
+    const settings = {
+      tlsAuthClients: 'no',
+      tlsSessionCaching: false,
+      tlsSessionCacheSize: 0,
+    } as const;
+    const acceptor = new Acceptor(identityOf(authority, authority.issue('server')), settings);
+    const listening = net.createServer({ pauseOnConnect: true });
+    await once(listening.listen(0, '127.0.0.1'), 'listening');
+    t.teardown(() => listening.close());
+    for (let i = 0; i < 2; i++) {
+      const client = net.connect(listening.address().port, '127.0.0.1');
+      const [[accepted]] = await Promise.all([
+        once(listening, 'connection'),
+        once(client, 'connect'),
+      ]);
+      await once(client.resetAndDestroy(), 'close');
+      const outcomes = [];
+      acceptor.begin(accepted, {
+        done: () => outcomes.push('done'),
+        failed: () => outcomes.push('failed'),
+      });
+      // Otherwise the event of a later connection that has lost its address would be taken for this one's.
+      t.strictSame([outcomes, accepted.destroyed], [['failed'], true]);
+    }
+  },
+);
