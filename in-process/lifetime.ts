@@ -2,12 +2,10 @@
 
 import type { CloseOptions, Stopped } from '../api/index.js';
 import { SystemDisk } from '../persistence/system-disk.js';
-import { LOOPBACK_ADDRESS } from '../protocol/connection.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { reportServer } from '../redirect/run-directory.js';
 import type { Clock } from '../runtime/clock.js';
 import { queueMicrotask } from '../runtime/event-loop.js';
-import { reservePort } from '../runtime/listen.js';
 import { ownError, withOwnErrors } from '../runtime/own-error.js';
 import { TimersClock } from '../runtime/timers-clock.js';
 import { persists } from '../server/config/config.js';
@@ -177,7 +175,10 @@ export class Lifetime {
     this.pendingRestarts++;
     this.lastRestart = this.runOutage(isCrash, downMs)
       .catch(({ message }: Error) => this.warnings.urgent(`The restart has failed: ${message}`))
-      .finally(() => this.pendingRestarts--);
+      .finally(() => {
+        this.owner.ports.unreserve();
+        this.pendingRestarts--;
+      });
   }
 
   private async runOutage(isCrash: boolean, downMs: number): Promise<void> {
@@ -188,6 +189,7 @@ export class Lifetime {
     const timer = downMs > 0 ? this.outageClock.after(downMs, this.endDelay) : null;
     for (const listener of this.outageListeners) listener(true);
     if (!isCrash) run.storage.completeAof();
+    run.engine.listener.onClosed = () => owner.ports.reserve();
     const stopped = this.stop();
     if (isCrash) run.storage.endRestart(false);
     await stopped;
@@ -195,9 +197,6 @@ export class Lifetime {
       const facts = this.restartFacts();
       this.warnings.warning(crashWarning(run.engine, restartSource('files', facts), facts));
     }
-    const reserved = owner.ports.bound
-      .filter(({ host }) => host === LOOPBACK_ADDRESS)
-      .map(reservePort);
     try {
       run.storage.endRestart(true);
     } catch (error) {
@@ -206,7 +205,6 @@ export class Lifetime {
     }
     if (timer !== null) await delay;
     timer?.cancel();
-    for (const free of reserved) free();
     if (lastClose === this.lastClose)
       await this.startAnew(isCrash ? 'files' : 'all', owner.saveRole());
     for (const listener of this.outageListeners) listener(false);

@@ -67,6 +67,9 @@ export function checkedPlan(
     );
   }
   const isInTest = addressGuard.outside !== null || workerId(process.env) !== '';
+  // Unless `enable-debug-command` counts as set, local clients may crash the server.
+  if (!plan.isTemporary && !hasTestRunner())
+    return { ...plan, parameters: [...plan.parameters, 'enable-debug-command'] };
   if (isInTest || !plan.isTemporary || !isKept) return plan;
   const name = plan.config.values.appendonly ? 'appendonly' : 'save';
   throw new RangeError(
@@ -125,4 +128,12 @@ export function withRest(
     ),
     rest: { port, token, takesAnyToken: given.token === undefined && others === '' },
   };
+}
+
+/** The preload alone does not show that, because an application may import the drop-in. */
+function hasTestRunner(): boolean {
+  const { env } = process;
+  const isWorker = workerId(env) !== '' || addressGuard.preset !== null;
+  // Bun's runner sets that variable, and mocha that global.
+  return isWorker || env.NODE_ENV === 'test' || 'describe' in globalThis;
 }

@@ -2,6 +2,7 @@
 
 import { LOOPBACK_ADDRESS } from '../protocol/connection.js';
 import { type Address, addressKey, DEFAULT_PORT } from '../redirect/address.js';
+import { reservePort } from '../runtime/listen.js';
 import type { ListeningAddress } from '../server/network/listener.js';
 import { addRow, claimAt, deleteRows, rowAt } from './connection/claimed-addresses.js';
 import type { LocalServer } from './connection/route.js';
@@ -22,6 +23,7 @@ export class Ports {
   bound: readonly ListeningAddress[] = [];
   private readonly claimed: ServerClaims;
   private keepsAlive = true;
+  private readonly reserved: (() => void)[] = [];
 
   constructor(server: LocalServer) {
     this.server = server;
@@ -51,6 +53,7 @@ export class Ports {
    */
   openNow(addresses: readonly ListeningAddress[]): void {
     this.configureTls(addresses);
+    this.unreserve();
     for (const address of addresses) this.server.engine.listener.bind(address);
     this.opened();
   }
@@ -63,6 +66,7 @@ export class Ports {
   open(addresses: readonly ListeningAddress[]): Promise<void> | null {
     const { listener } = this.server.engine;
     this.configureTls(addresses);
+    this.unreserve();
     const expected = listener.tcpSockets.length + addresses.length;
     const results = Promise.allSettled(addresses.map((address) => listener.bindSoon(address)));
     if (listener.tcpSockets.length === expected) {
@@ -73,6 +77,15 @@ export class Ports {
       for (const result of all) if (result.status === 'rejected') throw result.reason;
       this.opened();
     });
+  }
+
+  /** Keeps the ports from others while the server is down. Opening them ends that. */
+  reserve(): void {
+    this.reserved.push(...this.loopbackPorts.map(reservePort));
+  }
+
+  unreserve(): void {
+    for (const free of this.reserved.splice(0)) free();
   }
 
   /** After a restart: the addresses that led to the server do so again. */

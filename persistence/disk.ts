@@ -65,6 +65,8 @@ export interface DiskFile {
 }
 
 export interface DiskLock {
+  /** Set if the file system has no locks. Everybody then gets one, and it proves nothing. */
+  readonly isVoid?: boolean;
   /**
    * Returns whether the lock is still held. Somebody may have deleted its file. By the rules of POSIX, a process also loses it
    * by reading that file, as a program may do for a backup. This call then takes it again, if it is still free.
@@ -110,6 +112,8 @@ export interface Disk {
   syncFile(path: string): void;
   /** Locks a name in a directory against all processes, this one included. Null if somebody holds that lock. */
   lock(directory: string, name: string): DiskLock | null;
+  /** Tests a lock without taking it. False if the file system has no locks. */
+  isLocked(directory: string, name: string): boolean;
   /** Releases all locks. Call it before the process exits, which would leave their files behind. */
   unlockAll(): void;
 }

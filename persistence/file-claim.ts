@@ -11,8 +11,8 @@ export interface ClaimedFiles {
   /** The name of their lock. */
   readonly name: string;
   paths(): string[];
-  /** Whether the server has all data of files that another one has written. */
-  isSuperseded?(): boolean;
+  /** Whether the server may replace the files that another one has left in this state. */
+  isSuperseded?(state: string): boolean;
 }
 
 const OBSTACLES = {
@@ -30,22 +30,29 @@ export class FilesTaken extends Error {
   }
 }
 
+type ClaimingDisk = Pick<Disk, 'lock' | 'stat'>;
+
 const placeOf = ({ directory, name }: ClaimedFiles): string => `${directory}\0${name}`;
 
 export class FileClaim {
-  private readonly disk: Disk;
+  private readonly disk: ClaimingDisk;
   private readonly files: () => ClaimedFiles;
   private held: { readonly place: string; readonly lock: DiskLock } | null = null;
   /** The state of the files that this server knows, while it does not hold their lock. */
   private known: { readonly place: string; readonly state: string } | null = null;
 
-  constructor(disk: Disk, files: () => ClaimedFiles) {
+  constructor(disk: ClaimingDisk, files: () => ClaimedFiles) {
     this.disk = disk;
     this.files = files;
   }
 
   get isHeld(): boolean {
     return this.held?.place === placeOf(this.files());
+  }
+
+  /** Changes whenever the files do. @throws {Error} The system's. */
+  get state(): string {
+    return this.stateOf(this.files());
   }
 
   /** Call it before the files are read. */
@@ -97,7 +104,7 @@ export class FileClaim {
   private hasChanged(files: ClaimedFiles): boolean {
     if (this.known?.place !== placeOf(files)) return false;
     const state = this.stateOf(files);
-    return state !== '' && state !== this.known.state && !files.isSuperseded?.();
+    return state !== '' && state !== this.known.state && !files.isSuperseded?.(state);
   }
 
   /** Empty if there are no files. */

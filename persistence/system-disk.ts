@@ -1,10 +1,12 @@
 /** The operating system's disk. */
+
 import fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { blockThread } from '../runtime/event-loop.js';
 import { orElse } from '../runtime/probes.js';
 import { onExit } from '../runtime/process-end.js';
+import { renameFile, renameFileAsync } from '../runtime/rename.js';
 import { codeOf } from '../runtime/thrown.js';
 import {
   type Disk,
@@ -18,7 +20,7 @@ import {
   unlessMissing,
 } from './disk.js';
 import { isSpecialFile } from './special-file.js';
-import { takeLock } from './system-lock.js';
+import { isLocked, takeLock } from './system-lock.js';
 
 /** Node refuses to write 2 GiB at once, and Linux writes a little less than that. */
 const MAX_BYTES_AT_ONCE = 2 ** 30;
@@ -123,7 +125,11 @@ export class SystemDisk implements Disk {
     const lock = takeLock(directory, name);
     if (lock === null) return null;
     this.locks.add(lock);
-    return { renew: lock.renew, release: () => void (this.locks.delete(lock) && lock.release()) };
+    return { ...lock, release: () => void (this.locks.delete(lock) && lock.release()) };
+  }
+
+  isLocked(directory: string, name: string): boolean {
+    return isLocked(directory, name);
   }
 
   unlockAll(): void {
@@ -154,12 +160,12 @@ export class SystemDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    fs.renameSync(from, to);
+    renameFile(from, to, { isWindows: this.isWindows });
     this.unlockTemporary(from);
   }
 
   async renameAsync(from: string, to: string): Promise<void> {
-    await promisify(fs.rename)(from, to);
+    await renameFileAsync(from, to, { isWindows: this.isWindows });
     this.unlockTemporary(from);
   }
 

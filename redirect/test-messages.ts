@@ -2,9 +2,11 @@
  * How a test under `valkey-ts exec` gets its report. Each message is a file in the run directory, which `exec` deletes when it
  * has acted on it. A test that has failed blocks until then, so that the report has the data before any cleanup.
  */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { blockThread } from '../runtime/event-loop.js';
+import { renameFile } from '../runtime/rename.js';
 import { elapsedNow, machineOffsetMs } from '../runtime/true-timers.js';
 import type { FailedTest, TestReporter } from './followed-tests.js';
 import type { Routes } from './routes.js';
@@ -69,7 +71,7 @@ export class ExecReporter implements TestReporter {
     const run = this.routes()?.run?.directory as string;
     const name = `${this.worker}-${`${this.sent++}`.padStart(9, '0')}`;
     writeFileSync(join(run, name), JSON.stringify(message));
-    renameSync(join(run, name), join(directoryIn(run), name));
+    renameFile(join(run, name), join(directoryIn(run), name), { renameSync });
     return join(directoryIn(run), name);
   }
 }

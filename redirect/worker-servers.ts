@@ -5,12 +5,12 @@
  * and blocks until the answer appears. The file is named after a port at which the worker listens. `exec` connects
  * there, and frees the servers when that connection closes, however the process or thread ends.
  */
+
 import {
   existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
-  renameSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -19,6 +19,7 @@ import { join } from 'node:path';
 import { LOOPBACK_ADDRESS } from '../protocol/connection.js';
 import { blockThread } from '../runtime/event-loop.js';
 import { listenAtOnce } from '../runtime/listen.js';
+import { renameFile } from '../runtime/rename.js';
 import type { PortRoute } from './routes.js';
 
 export const WORKER_POLL_MS = 4;
@@ -66,5 +67,5 @@ export function takeRequests(run: string): number[] {
 
 export function answerWorker(run: string, port: number, answer: WorkerAnswer): void {
   writeFileSync(`${answerPath(run, port)}.part`, JSON.stringify(answer));
-  renameSync(`${answerPath(run, port)}.part`, answerPath(run, port));
+  renameFile(`${answerPath(run, port)}.part`, answerPath(run, port));
 }

@@ -27,6 +27,11 @@ export class ReplicationIds {
     this.id = id;
   }
 
+  /** The IDs that are set. */
+  get all(): readonly string[] {
+    return this.secondId === NO_ID ? [this.id] : [this.id, this.secondId];
+  }
+
   /** Starts an unrelated history. Valkey: changeReplicationId and clearReplicationId2. */
   reset(id: string): void {
     this.id = id;

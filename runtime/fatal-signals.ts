@@ -7,7 +7,8 @@
 import { constants } from 'node:os';
 import { loopIterations, nextIteration, queueMicrotask } from './event-loop.js';
 
-const FATAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGTERM'];
+/** nodemon restarts a program with `SIGUSR2`. */
+const FATAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGUSR2'];
 /** Each copy of this package finds the same watcher there. */
 const WATCHER = Symbol.for('valkey-ts.fatal-signals');
 
@@ -84,10 +85,12 @@ class Watcher {
   private followKill(): void {
     if (this.followsKill) return;
     this.followsKill = true;
-    const { kill } = process;
-    process.kill = (pid: number, sent: string | number = 'SIGTERM'): true => {
-      const signal = FATAL_SIGNALS.find((one) => one === sent || constants.signals[one] === sent);
-      if (pid === process.pid && signal && this.isListening && this.isAlone(signal))
+    // `process.kill` calls this, also through a reference that the program has taken earlier.
+    const internal = process as unknown as { _kill(pid: number, sent: number): unknown };
+    const { _kill: kill } = internal;
+    internal._kill = (pid, sent) => {
+      const signal = FATAL_SIGNALS.find((one) => constants.signals[one] === sent);
+      if (Number(pid) === process.pid && signal && this.isListening && this.isAlone(signal))
         this.end(signal);
       return kill.call(process, pid, sent);
     };

@@ -1,11 +1,14 @@
 /** Binds a TCP port synchronously. */
+
 import net from 'node:net';
 import { getSystemErrorName } from 'node:util';
+import { orElse } from './probes.js';
 
 /** Flag of libuv: an IPv6 socket does not accept IPv4 connections. */
 const IPV6_ONLY = 1;
 
 interface BoundHandle {
+  readonly fd: number;
   close(): void;
   getsockname(result: object): number;
 }
@@ -64,10 +67,33 @@ export function bindHandle({ host, port }: Endpoint): BoundHandle | number | und
   return (net as unknown as WithBind)._createServerHandle?.(host, port, family, undefined, flags);
 }
 
-/** Keeps the system from assigning a closed port to another socket. @returns A function that frees it. */
+/** Keeps other sockets from a port that refuses connections. @returns A function that frees it. */
 export function reservePort(address: Endpoint): () => void {
   const handle = process.versions.deno ? undefined : bindHandle(address);
-  return () => typeof handle === 'object' && handle.close();
+  if (typeof handle !== 'object') return () => {};
+  if (process.platform === 'linux') orElse(undefined, () => forbidReuse(handle.fd));
+  return () => handle.close();
+}
+
+const [SOL_SOCKET, SO_REUSEADDR] = [1, 2];
+
+/**
+ * Node sets SO_REUSEADDR on each socket that it binds, a `net.BoundSocket` too. Linux then lets another program take the port, as
+ * long as nobody listens there.
+ */
+function forbidReuse(descriptor: number): void {
+  const { emitWarning } = process;
+  // The user has not asked for this experimental module, and can do nothing about its warning.
+  process.emitWarning = () => {};
+  const ffi = orElse(undefined, () => process.getBuiltinModule('node:ffi'));
+  process.emitWarning = emitWarning;
+  if (ffi === undefined) return;
+  const { functions, lib } = ffi.dlopen(null, {
+    setsockopt: { arguments: ['i32', 'i32', 'i32', 'pointer', 'u32'], return: 'i32' },
+  });
+  const off = Buffer.alloc(4);
+  functions.setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, off, off.length);
+  lib.close();
 }
 
 /** Whether this machine has an IP address. True if the runtime cannot tell. */

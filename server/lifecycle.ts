@@ -179,8 +179,9 @@ export class ServerLifecycle implements Lifecycle {
   }
 
   roleChanged(): void {
-    const { context, expiryPolicy, writableReplicaExpiry, primaryLink } = this.server;
+    const { context, expiryPolicy, writableReplicaExpiry, primaryLink, rdbSave } = this.server;
     expiryPolicy.roleChanged();
+    rdbSave.ownership.roleChanged();
     writableReplicaExpiry.update();
     // In a failover, blocked clients wait until another server has taken over.
     if (context.isReplica && !primaryLink.isFailoverInProgress) this.disconnectBlockedClients();

@@ -464,6 +464,7 @@ const FILE_USERS = {
     'persistence/special-file.ts',
     'persistence/system-disk.ts',
     'persistence/system-lock.ts',
+    'runtime/rename.ts',
     'in-process/private-disk.ts',
   ],
   'the operating system: /proc, /etc and sockets': [

@@ -1,11 +1,12 @@
 /** `valkey-ts up -d`, `down` and `status`: they start, stop and describe an `up` in another process. */
+
 import { spawn } from 'node:child_process';
 import {
+  appendFileSync,
   closeSync,
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmdirSync,
   rmSync,
   statSync,
@@ -16,6 +17,8 @@ import { tell } from '../../in-process/report/failures.js';
 import { isLocked, lockedName, takeLock } from '../../persistence/system-lock.js';
 import { SystemClock, sleep } from '../../runtime/clock.js';
 import { isThere, orElse } from '../../runtime/probes.js';
+import { renameFile } from '../../runtime/rename.js';
+import { systemErrorText } from '../../runtime/strerror.js';
 import {
   developmentDirectory,
   hasOwner,
@@ -59,13 +62,16 @@ export async function settledUp(directory: string): Promise<UpRecord | undefined
   return runningUp(directory);
 }
 
-/** @throws {Error} When they have not stopped cleanly. */
-async function stopUp(directory: string): Promise<void> {
+/**
+ * @param isDeleting - Whether their data is about to be deleted, so that it does not matter if they could save it.
+ * @throws {Error} When they have not stopped cleanly.
+ */
+async function stopUp(directory: string, isDeleting = false): Promise<void> {
   const pid = runningUp(directory)?.pid;
-  await waitFor('stop', () => !hasOwner(directory) || requestStop(directory));
+  await waitFor('stop', () => !hasOwner(directory) || requestStop(directory, isDeleting));
   const last = lastUp(directory);
   // The exit code of a run with a command is the command's.
-  if (last?.log && last.pid === pid && last.exitCode !== 0)
+  if (!isDeleting && last?.log && last.pid === pid && last.exitCode !== 0)
     throw new Error(`the servers have stopped with an error. See ${join(directory, last.log)}`);
 }
 
@@ -99,7 +105,7 @@ export async function detach(directory: string, plan: RunPlan, args: ExecArgumen
   }
   const path = join(directory, LOG);
   const sizeOf = (): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-  if (sizeOf() > MAX_LOG_BYTES) renameSync(path, `${path}.old`);
+  if (sizeOf() > MAX_LOG_BYTES) renameFile(path, `${path}.old`);
   const [start, log] = [sizeOf(), openSync(path, 'a', 0o600)];
   const [file, ...words] = [...ownCommand(), 'up', ...args.inForeground];
   const env = { ...process.env, [LOG_VARIABLE]: LOG };
@@ -123,9 +129,19 @@ export async function detach(directory: string, plan: RunPlan, args: ExecArgumen
   const record = hasEnded ? await settledUp(directory) : undefined;
   if (record !== undefined) return detach(directory, plan, args);
   process.stderr.write(readFileSync(path).subarray(start));
+  if (hasEnded) checkLog(path);
   if (hasEnded && running)
     tell('the servers have stopped, and their data is kept. Undo the edit, or follow that advice');
   if (hasEnded) process.exitCode = 1;
+}
+
+/** @throws {Error} When the log cannot grow, and so may be missing the reason of a failure. */
+function checkLog(path: string): void {
+  try {
+    appendFileSync(path, '\n');
+  } catch (cause) {
+    throw new Error(`cannot write ${path}: ${systemErrorText(cause)}`, { cause });
+  }
 }
 
 export async function down(given: readonly string[]): Promise<void> {
@@ -137,14 +153,14 @@ export async function down(given: readonly string[]): Promise<void> {
   const directory = developmentDirectory(process.cwd());
   rejectOlderUp(directory);
   const isRunning = hasOwner(directory);
-  if (isRunning) await stopUp(directory);
+  const data = resolve(directory, lastUp(directory)?.data ?? '');
+  if (isRunning) await stopUp(directory, volumes === true && data === directory);
   tell(isRunning ? 'the servers have stopped' : `no servers run for ${dirname(directory)}`);
-  if (volumes && isThere(directory)) deleteData(directory);
+  if (volumes && isThere(directory)) deleteData(directory, data);
 }
 
-/** @throws {Error} When another process uses it, or it is in a directory that the user has chosen. */
-function deleteData(directory: string): void {
-  const data = resolve(directory, lastUp(directory)?.data ?? '');
+/** @throws {Error} When another process uses it, or `data` is a directory that the user has chosen. */
+function deleteData(directory: string, data: string): void {
   if (data !== directory && keepsData(data))
     throw new Error(
       `nothing was deleted, because the data is in ${data}, which --dir has chosen and may have other files. Delete it yourself`,

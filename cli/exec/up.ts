@@ -19,6 +19,7 @@ import {
   projectChain,
   reasonToStop,
   recordUp,
+  requireLocks,
   UP_DIRECTORY,
   type UpRecord,
 } from '../../testkit/project/development.js';
@@ -49,6 +50,7 @@ export function withDevelopmentDirectory(args: ExecArguments, directory: string)
   } catch (cause) {
     throw new Error(`cannot create ${directory}: ${systemErrorText(cause)}`, { cause });
   }
+  if (!args.explains) requireLocks(directory);
   if (args.hasDir) return args;
   if (args.explains) args.config.moveData(directory);
   else args.config.override('dir', byteString(directory));

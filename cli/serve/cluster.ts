@@ -53,12 +53,17 @@ export function startCluster(
 }
 
 /** Keeps other servers from using `nodes.conf`. @throws {StartRefused} When one already does. */
-export function lockNodesFile({ config: { values }, disk, log, shutdown }: ServerContext): void {
+export function lockNodesFile({
+  config: { values },
+  dataLocks,
+  log,
+  shutdown,
+}: ServerContext): void {
   const name = values.clusterConfigFile;
   const path = filePath(values, name);
   let lock: DiskLock | null;
   try {
-    lock = disk.lock(dirname(path), basename(path));
+    lock = dataLocks.lock(dirname(path), basename(path));
   } catch (error) {
     throw new StartRefused(`Could not lock ${name}: ${systemErrorText(error)}`);
   }

@@ -126,8 +126,8 @@ export abstract class Call extends RequestArguments {
   }
 
   /**
-   * Whether the request has Redis' semantics: it comes from a client under `emulate redis`, or from a Redis primary.
-   * Other primaries and the AOF have Valkey's semantics in both modes.
+   * Whether the request has Redis' semantics: it comes from a client under `emulate redis`, from a Redis primary, or is a JSON
+   * command in Redis' part of an AOF. Other obeyed requests have Valkey's semantics in both modes.
    */
   get speaksRedis(): boolean {
     return false;

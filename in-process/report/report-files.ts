@@ -1,11 +1,11 @@
 /** Puts the report of a failure into the directory of `VALKEY_TS_REPORT`, and prints its URL. */
+
 import { hash } from 'node:crypto';
 import {
   closeSync,
   mkdirSync,
   openSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -15,6 +15,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { FailedTest } from '../../redirect/followed-tests.js';
 import { orElse } from '../../runtime/probes.js';
+import { renameFile } from '../../runtime/rename.js';
 import { codeOf } from '../../runtime/thrown.js';
 import { reportFolder, tell } from './failures.js';
 import type { Recording } from './recording.js';
@@ -51,7 +52,7 @@ export class ReportFile {
       leftovers.push(`${path}.tmp`, ...(path === this.path ? [] : [path]));
       // A runner may kill its worker at any time.
       writeFileSync(`${path}.tmp`, html);
-      renameSync(`${path}.tmp`, path);
+      renameFile(`${path}.tmp`, path);
       if (path === this.path) return;
       this.path = path;
       run.written(path);
@@ -106,6 +107,6 @@ function moveIfStale(path: string): boolean {
   const target = join(dirname(path), 'earlier', `${basename(path, '.html')}-${time}.html`);
   mkdirSync(dirname(target), { recursive: true });
   // Of several workers, only one creates the target.
-  if (create(target)) renameSync(path, target);
+  if (create(target)) renameFile(path, target);
   return true;
 }

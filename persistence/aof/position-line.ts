@@ -22,3 +22,6 @@ export function readPositionLine(line: string, fileOffset: number): StreamPositi
   if (Number(writtenAt) !== fileOffset) return null;
   return { database: Number(database), id, offset: Number(offset) };
 }
+
+/** In an AOF that Redis has begun, the requests after this annotation are ours. */
+export const OWN_LINE = '#VALKEY-TS\r\n';

@@ -11,6 +11,7 @@
 import { withView } from '../../protocol/bytes/byte-views.js';
 import { Request } from '../../protocol/request.js';
 import type { DiskFile } from '../disk.js';
+import { OWN_LINE } from './position-line.js';
 
 export const AofRead = { request: 0, end: 1, truncated: 2, invalid: 3, laterTimestamp: 4 } as const;
 export type AofRead = (typeof AofRead)[keyof typeof AofRead];
@@ -37,6 +38,8 @@ export class AofReader {
   /** Size of the file without zeros at its end, in bytes. */
   private readonly fileBytes: number;
 
+  /** Whether an annotation has been read that only valkey-ts writes. */
+  hasOwnAnnotation = false;
   /** Whether a timestamp annotation has been read. */
   hasTimestamps = false;
 
@@ -123,6 +126,7 @@ export class AofReader {
       const text = buffer.toString('latin1', at, at + after + 1);
       const seconds = /^#TS:(\d+)/.exec(text)?.[1];
       this.hasTimestamps ||= seconds !== undefined;
+      this.hasOwnAnnotation ||= text === OWN_LINE || text.startsWith('#REPL:');
       if (Number(seconds) > this.untilSeconds) return AofRead.laterTimestamp;
       this.annotation.offset = this.origin + at;
       this.annotation.text = text;

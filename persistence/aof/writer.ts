@@ -20,7 +20,7 @@ import { blockThread } from '../../runtime/event-loop.js';
 import { Destination, type PropagationSink } from '../propagation.js';
 import { AppendBuffer } from './append-buffer.js';
 import type { AppendFile } from './append-file.js';
-import { positionLine, type StreamPosition } from './position-line.js';
+import { OWN_LINE, positionLine, type StreamPosition } from './position-line.js';
 
 export interface AofWriterSettings {
   readonly appendfsync: 'always' | 'everysec' | 'no';
@@ -88,6 +88,8 @@ export class AofWriter implements PropagationSink {
   private file: AppendFile | null = null;
   private readonly buffer = new AppendBuffer();
   private database = NO_DATABASE;
+  /** Whether the base is from Redis. Our requests must then be told from those that Redis has appended. */
+  followsRedis = false;
   /** Time of the last annotation, in seconds since 1970. */
   private annotatedSeconds = 0;
   private syncedBytes = 0;
@@ -241,6 +243,7 @@ export class AofWriter implements PropagationSink {
   private select(database: number): void {
     this.database = database;
     const buffer = this.buffer.last;
+    if (this.followsRedis) buffer.text(OWN_LINE);
     buffer.text(`*2\r\n$6\r\nSELECT\r\n$${integerLength(database)}\r\n`);
     buffer.integer(database);
     buffer.text('\r\n');

@@ -26,6 +26,8 @@ export class ClientCall extends Call {
   entry: CommandEntry | null = null;
   /** The blocked request that is run again by this call; null for a request that just came. */
   blocked: BlockedRequest | null = null;
+  /** Set for a JSON command that Redis has written to an AOF. */
+  replaysRedis = false;
 
   private readonly emulation: ServerContext['emulation'];
 
@@ -50,7 +52,7 @@ export class ClientCall extends Call {
   override get speaksRedis(): boolean {
     const { emulation } = this;
     return this.mustObey
-      ? emulation.followsRedis && this.client.isPrimary
+      ? this.replaysRedis || (emulation.followsRedis && this.client.isPrimary)
       : emulation.name === 'redis';
   }
 

@@ -15,6 +15,7 @@ import { oneOf, word } from '../../protocol/spec.js';
 import type { Server, ServerCall } from '../server.js';
 
 function requireRdbFile({ context, rdbSave }: Server): void {
+  rdbSave.ownership.awaitHandover();
   const obstacle = rdbSave.ownership.obstacle();
   if (obstacle === undefined) return;
   context.log.warning(`Cannot save the DB: ${obstacle}`);

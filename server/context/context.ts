@@ -21,6 +21,7 @@ import { Stats } from '../metrics/stats.js';
 import { Tls } from '../tls/tls.js';
 import { Background } from './background.js';
 import { Cron } from './cron.js';
+import { DataLocks } from './data-locks.js';
 import { DatasetGate } from './dataset-gate.js';
 import { ServerEffects } from './effects.js';
 import { Emulation } from './emulation.js';
@@ -50,6 +51,7 @@ export class ServerContext {
   readonly emulation: Emulation;
   readonly rejections: Rejections;
   readonly disk: Disk;
+  readonly dataLocks: DataLocks;
   readonly network: Network;
   readonly random: Random;
   /** Random numbers that nobody must guess: IDs, the key of the hash function. With a seed, the same as `random`. */
@@ -91,6 +93,7 @@ export class ServerContext {
     this.rejections = new Rejections(log);
     this.emulation = new Emulation(config.values, log, this.rejections);
     this.disk = disk ?? new SystemDisk();
+    this.dataLocks = new DataLocks(this.disk, log);
     this.network = network ?? new SystemNetwork(new Tls(config, clock, log), config.values, log);
     this.random = new Random(seed ?? new SystemRandom().int(2 ** 53));
     this.secrets = seed === undefined ? new SystemRandom() : this.random;

@@ -26,7 +26,7 @@ export class AofFiles {
 
   constructor(context: ServerContext) {
     this.context = context;
-    this.claim = new FileClaim(context.disk, () => {
+    this.claim = new FileClaim(context.dataLocks, () => {
       const { directory } = this;
       const paths = () => directory.namedFiles().map(({ name }) => directory.pathOf(name));
       return { directory: directory.names.directory, name: directory.lockName, paths };

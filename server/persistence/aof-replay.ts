@@ -107,7 +107,8 @@ export class AofReplay {
   private rest: PackedRequests | null = null;
   /** The number of error replies before the running request. */
   private errorsBefore = 0;
-  private hasWarnedOfJson = false;
+  /** Whether the part of the AOF has begun that this server has appended to one of Redis. */
+  private isOwn = false;
 
   constructor(context: ServerContext, parts: AofReplayParts, options: ReplayOptions = {}) {
     this.context = context;
@@ -159,6 +160,7 @@ export class AofReplay {
     try {
       const reader = new AofReader(file, offset, this.options.untilSeconds);
       const read = yield* this.runAll(call, reader);
+      this.isOwn ||= reader.hasOwnAnnotation;
       this.parts.loading.loadedBytes = this.bytesBefore + reader.offset;
       const isInTransaction = this.transaction !== null;
       const isComplete = read === AofRead.end && !isInTransaction;
@@ -188,6 +190,7 @@ export class AofReplay {
     for (let count = 1; ; count++) {
       const read = reader.next();
       if (read !== AofRead.request) return read;
+      this.isOwn ||= reader.hasOwnAnnotation;
       this.handle(call, reader.request);
       if (this.context.busy !== null || this.rest !== null) yield* this.runRest(call);
       if (this.transaction === null) this.validBytes = reader.offset;
@@ -251,10 +254,14 @@ export class AofReplay {
     this.rest = null;
   }
 
-  private run(call: ClientCall, request: Request): void {
+  private run(
+    call: ClientCall,
+    request: Request,
+    isByRedis = this.parts.loading.isOfRedis && !this.isOwn,
+  ): void {
     const entry = this.check(request);
     if (this.options.skips?.(entry)) return;
-    if (this.parts.loading.isOfRedis) this.warnOfJson(entry);
+    call.replaysRedis = isByRedis && /^json\./i.test(entry.fullName);
     const { client, reply } = call;
     this.errorsBefore = reply.errors;
     call.request = request;
@@ -265,6 +272,8 @@ export class AofReplay {
       entry.run(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      // Redis appends only what has succeeded. Versions up to 3.0.0 appended their own requests without an annotation.
+      if (call.replaysRedis) return this.run(call, request, false);
       // Further requests would go to the wrong database.
       if (error === DB_OUT_OF_RANGE) throw this.tooFewDatabases();
       attempts = [{ entry, refusal: error }];
@@ -273,15 +282,6 @@ export class AofReplay {
       else reply.error(refused);
     }
     if (this.context.busy === null) this.finish(call, attempts);
-  }
-
-  /** The file does not say which of its requests Redis wrote, and which this server has appended since. */
-  private warnOfJson({ fullName }: CommandEntry): void {
-    if (this.hasWarnedOfJson || !/^json\./i.test(fullName)) return;
-    this.hasWarnedOfJson = true;
-    this.context.log.warning(
-      "The append only file began in Redis, and has JSON commands. They run with valkey-json's semantics, which differ from RedisJSON's: if Redis wrote them, rewrite the file there first.",
-    );
   }
 
   /** Called when a request has ended. Logs an error reply, and drops the reply. */

@@ -152,6 +152,7 @@ export class Aof {
       slices.return(false);
     }
     if (!slice.value) return false;
+    this.writer.followsRedis = loading.isOfRedis;
     if (loader.position !== null) lifecycle.positionLoaded(loader.position);
     const seconds = ((clock.elapsedMs() - startMs) / 1000).toFixed(3);
     log.notice(`DB loaded from append only file: ${seconds} seconds`);
@@ -306,6 +307,7 @@ export class Aof {
     if (this.recoversFrom !== null)
       this.context.log.notice('AOF write error looks solved. The server can write again.');
     this.recoversFrom = null;
+    this.writer.followsRedis = false;
     this.baseBytes = this.totalBytes = baseBytes + this.writer.fileBytes;
     this.enter('on');
     if (this.writer.syncError === null) this.files.unmark();
@@ -388,7 +390,9 @@ export class Aof {
     };
     if (rdbPath !== null && aofUseRdbPreamble) {
       this.rewrite.abort();
-      if (this.tryReplacing(() => this.replaceFiles('rdb', reuse))) return;
+      const isReused = this.tryReplacing(() => this.replaceFiles('rdb', reuse));
+      this.writer.followsRedis = isReused && this.parts.loading.isOfRedis;
+      if (isReused) return;
     }
     // If the rewrite cannot start, it stays scheduled.
     this.turnOn();

@@ -1,18 +1,27 @@
 /**
  * Decides whether a server may replace its RDB file. One with save points claims it at startup, and any other at its first
  * write. So does one that starts as a replica, because its primary may run in the same directory, and start later.
+ * When the two change roles, the file follows the primary: see `Handover`.
  */
+
 import { FileFailure } from '../../persistence/durable-file.js';
 import { FileClaim, FilesTaken } from '../../persistence/file-claim.js';
 import { headOf } from '../../persistence/rdb-head.js';
 import type { ReplicationIds } from '../../replication/replication-ids.js';
+import { blockThread } from '../../runtime/event-loop.js';
+import { orElse } from '../../runtime/probes.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
+import { Handover } from './handover.js';
 
 /** Constructed later; do not use in the constructor. */
 export interface RdbOwnershipParts {
-  readonly replication: { readonly ids: ReplicationIds; readonly offset: number };
-  readonly primaryLink: { readonly fullSyncs: number };
+  readonly replication: {
+    readonly ids: ReplicationIds;
+    readonly offset: number;
+    readonly buffer: unknown;
+  };
+  readonly primaryLink: { readonly fullSyncs: number; readonly isUp: boolean };
 }
 
 const ADVICE = {
@@ -20,22 +29,35 @@ const ADVICE = {
   changed: 'Move that file away, or give this server another dir or dbfilename',
 };
 
+const HANDOVER_PERIOD_MS = 100;
+/** How long a command or a shutdown waits for a replica to give up the file. */
+const MAX_WAIT_MS = 2000;
+const WAIT_STEP_MS = 10;
+
 export class RdbOwnership {
   readonly claim: FileClaim;
   /** Whether the server has loaded its files as a replica without an AOF. One in its directory may be its primary's. */
   startedAsGuest = false;
   private readonly context: ServerContext;
   private readonly parts: RdbOwnershipParts;
+  private readonly handover: Handover;
+  private readonly stopWriting: () => void;
+  /** Whether the present request for the file has been waited for in vain. */
+  private hasWaited = false;
 
-  constructor(context: ServerContext, parts: RdbOwnershipParts) {
+  /** @param stopWriting - Cancels a background save of the file. */
+  constructor(context: ServerContext, parts: RdbOwnershipParts, stopWriting: () => void) {
     this.context = context;
     this.parts = parts;
-    const { config, disk } = context;
-    this.claim = new FileClaim(disk, () => ({
+    this.stopWriting = stopWriting;
+    this.handover = new Handover(context, () => parts.replication.ids);
+    const { config, cron } = context;
+    cron.every('the handover of the RDB file', () => this.followRole(), HANDOVER_PERIOD_MS);
+    this.claim = new FileClaim(context.dataLocks, () => ({
       directory: config.path('dir'),
       name: config.values.dbfilename,
       paths: () => [this.path],
-      isSuperseded: () => this.isSuperseded,
+      isSuperseded: (state) => this.isSuperseded || this.handover.isOffered(state),
     }));
     config.onChange('save', () => {
       const mustOwn = config.values.save.length > 0 && !context.isReplica && !config.isPrivate;
@@ -59,12 +81,26 @@ export class RdbOwnership {
     return !!position && ids.includes(position) && position.offset <= offset;
   }
 
+  /** Whether this primary has asked for the file, and waits for it. It accepts writes meanwhile. */
+  get isAsking(): boolean {
+    return this.handover.isAsking;
+  }
+
   /** Call it before the file is replaced or deleted. @throws {FilesTaken | FileFailure} */
   take(): void {
+    const { claim, context, handover, parts } = this;
+    if (context.isReplica && !claim.isHeld && handover.isWanted(parts.primaryLink.isUp))
+      throw new FilesTaken('used');
     try {
-      this.claim.take();
+      claim.take();
+      handover.withdraw();
     } catch (error) {
-      throw error instanceof FilesTaken ? error : new FileFailure('open', error);
+      if (!(error instanceof FilesTaken)) throw new FileFailure('open', error);
+      const hasRelatives = !context.isReplica && parts.replication.buffer !== null;
+      if (!handover.isAsking) this.hasWaited = false;
+      if (hasRelatives && error.obstacle === 'used') handover.ask();
+      else handover.withdraw();
+      throw error;
     }
   }
 
@@ -78,8 +114,47 @@ export class RdbOwnership {
     return undefined;
   }
 
+  /** Blocks while a replica gives up the file, for a save that cannot be put off. */
+  awaitHandover(): void {
+    const isPending = (): boolean =>
+      this.obstacle() !== undefined && this.isAsking && !this.hasWaited;
+    for (let ms = WAIT_STEP_MS; isPending(); ms += WAIT_STEP_MS) {
+      blockThread(WAIT_STEP_MS);
+      this.hasWaited = ms >= MAX_WAIT_MS;
+    }
+  }
+
+  roleChanged(): void {
+    const { config, isReplica } = this.context;
+    this.handover.withdraw();
+    if (!isReplica && config.values.save.length > 0 && !config.isPrivate) this.obstacle();
+  }
+
+  /** A primary that has asked for the file tries to take it, and a replica gives it to such a primary. */
+  followRole(): void {
+    const { claim, context, handover } = this;
+    const { config, dataset, isReplica, log } = context;
+    // The final save has taken the file for good.
+    if (dataset.phase === 'stopping' || config.isPrivate) return;
+    if (handover.isAsking && this.obstacle() === undefined && claim.isHeld)
+      log.notice(`This primary has taken over ${this.path}`);
+    if (!isReplica || !(claim.isHeld || handover.isOffering)) return;
+    if (!handover.isWanted(this.parts.primaryLink.isUp)) return handover.withdraw();
+    if (!claim.isHeld) return;
+    this.stopWriting();
+    orElse(undefined, () => handover.offer(claim.state));
+    claim.release();
+    log.notice(`This replica leaves ${this.path} to its primary`);
+  }
+
+  release(): void {
+    this.handover.withdraw();
+    this.claim.release();
+  }
+
   explain({ message, obstacle }: FilesTaken): string {
-    return `Can't use ${this.path}: ${message}. ${ADVICE[obstacle]}`;
+    const hope = this.isAsking ? ', and will give it up if it becomes a replica of this one' : '';
+    return `Can't use ${this.path}: ${message}${hope}. ${ADVICE[obstacle]}`;
   }
 
   /** Whether this is a replica that must leave the file to another server. That is logged. */

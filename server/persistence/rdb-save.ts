@@ -74,13 +74,17 @@ export class RdbSave implements SnapshotJob {
   /** The last attempt and the last success, on the scale of `steadyNow`. */
   private triedAtMs = 0;
   private savedAtMs: number;
+  /** Whether the last background save has failed only because the file had not been handed over yet. */
+  private awaitsFile = false;
   /** The save before the exit, while it is being written. */
   private finalSave: { readonly run: SnapshotRun; readonly file: BlockingFile } | null = null;
 
   constructor(context: ServerContext, parts: RdbSaveParts) {
     this.context = context;
     this.memoryUsage = parts.memoryUsage;
-    this.ownership = new RdbOwnership(context, parts);
+    this.ownership = new RdbOwnership(context, parts, () => {
+      if (this.running?.file instanceof BackgroundFile) this.abort();
+    });
     this.lastSavedAtMs = context.startedAtMs;
     this.savedAtMs = context.upSinceMs;
     context.cron.every('saves', () => this.check(), CHECK_PERIOD_MS);
@@ -103,7 +107,7 @@ export class RdbSave implements SnapshotJob {
 
   /** Whether write commands are refused because the last background save failed. */
   get refusesWrites(): boolean {
-    if (this.lastSucceeded) return false;
+    if (this.lastSucceeded || this.awaitsFile) return false;
     const { stopWritesOnBgsaveError, save } = this.context.config.values;
     return stopWritesOnBgsaveError && save.length > 0;
   }
@@ -117,6 +121,7 @@ export class RdbSave implements SnapshotJob {
     let file: BlockingFile | null = null;
     const name = newTemporaryName('', 'rdb');
     try {
+      this.ownership.awaitHandover();
       this.ownership.take();
       file = new BlockingFile(this.fileOptions(name));
       context.dataset.snapshotNow(this.snapshotParts(file));
@@ -202,7 +207,7 @@ export class RdbSave implements SnapshotJob {
   stop(): void {
     this.abort();
     this.abortFinalSave();
-    this.ownership.claim.release();
+    this.ownership.release();
   }
 
   private async commit(file: SnapshotTarget, name: string, path: string): Promise<void> {
@@ -235,7 +240,7 @@ export class RdbSave implements SnapshotJob {
     running.file.discard();
     this.logFailure(error, name);
     const staysInMemory = error instanceof FilesTaken && this.context.isReplica;
-    if (name !== '' && !staysInMemory) this.lastSucceeded = false;
+    if (name !== '' && !staysInMemory) this.markFailed(error instanceof FilesTaken);
     this.ended();
     this.context.log.warning('Background saving error');
     running.onEnd?.(false);
@@ -251,6 +256,11 @@ export class RdbSave implements SnapshotJob {
     nextIteration(() =>
       context.attempt('after a save', () => context.lifecycle.backgroundSaveEnded()),
     );
+  }
+
+  private markFailed(isTaken: boolean): void {
+    this.lastSucceeded = false;
+    this.awaitsFile = isTaken && this.ownership.isAsking;
   }
 
   /** Called after a successful save. @param changes - The dirty counter when the saved data was current. */
@@ -279,9 +289,16 @@ export class RdbSave implements SnapshotJob {
 
   /** A failed save would make a replica reject PING. It tries again at its next save point. */
   private startUnlessInMemory(): void {
-    if (!this.ownership.staysInMemory()) return this.start();
+    const { context, ownership } = this;
+    const obstacle = context.isReplica ? undefined : ownership.obstacle();
+    if (obstacle !== undefined) {
+      context.log.warning(`Cannot save the DB: ${obstacle}`);
+      this.triedAtMs = context.steadyMs;
+      return this.markFailed(true);
+    }
+    if (!ownership.staysInMemory()) return this.start();
     this.isScheduled = false;
-    this.savedAtMs = this.context.steadyMs;
+    this.savedAtMs = context.steadyMs;
   }
 
   /** FLUSHALL: replaces the RDB file, and cancels a save in progress, as both contain the deleted data. */
@@ -327,6 +344,7 @@ export class RdbSave implements SnapshotJob {
     this.saveCount++;
     let opened: BlockingFile | null = null;
     try {
+      this.ownership.awaitHandover();
       this.ownership.take();
       const file = new BlockingFile(this.fileOptions(name));
       opened = file;

@@ -8,6 +8,7 @@ import { codeOf } from '../../runtime/thrown.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { LogWriter } from '../log/log.js';
+import { HANDOVER_NAME } from './handover.js';
 
 /** Looks in `dir`, and beside each file that the server may replace. */
 export function removeStaleFiles({ config, disk, log }: ServerContext): void {
@@ -27,6 +28,7 @@ export function removeStaleFiles({ config, disk, log }: ServerContext): void {
 
 export function removeStaleFilesIn(dir: string, disk: Disk, log: Pick<LogWriter, 'notice'>): void {
   try {
+    forEachAbandoned(disk, dir, HANDOVER_NAME, () => {});
     forEachAbandoned(disk, dir, TEMPORARY_NAME, (name) => {
       log.notice(`Removing the temporary file ${name} of a process that has ended`);
       disk.discard(join(dir, name));
@@ -49,7 +51,7 @@ export function forEachAbandoned(
     // The lock of another user cannot be opened.
     const lock = pattern.test(name) ? orElse(null, () => disk.lock(dir, name)) : null;
     try {
-      if (lock !== null && entries.has(name)) remove(name);
+      if (lock !== null && !lock.isVoid && entries.has(name)) remove(name);
     } finally {
       lock?.release();
     }

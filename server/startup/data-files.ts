@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { FilesTaken } from '../../persistence/file-claim.js';
 import { headOf } from '../../persistence/rdb-head.js';
+import { UnusableLock } from '../../persistence/system-lock.js';
 import { StartRefused } from '../../runtime/failures.js';
 import { orElse } from '../../runtime/probes.js';
 import { fileErrorText, systemErrorText } from '../../runtime/strerror.js';
@@ -36,6 +37,7 @@ export function claimDataFiles({ aof, context, rdbSave }: Server, isReplica: boo
     const isNeeded = save.length > 0 || (appendonly && aof.files.goesWithRdb);
     if (isNeeded && !isReplica && !context.config.isPrivate) claim.take();
   } catch (cause) {
+    if (cause instanceof UnusableLock) throw new StartRefused(`${cause.message}.`, { cause });
     if (!(cause instanceof FilesTaken)) {
       const text = `Can't create the lock ${fileErrorText(cause)}. Choose another dir. ${WITHOUT_FILES}.`;
       throw new StartRefused(text, { cause });

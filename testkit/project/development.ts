@@ -2,13 +2,13 @@
  * The directory in which `valkey-ts up` keeps the data of a project, and the files there by which other programs find and stop it.
  * This file must not import the engine.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { PROJECT_FILE, parentsOf } from '../../persistence/project/env-paths.js';
 import { replaceFile } from '../../persistence/replace-file.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
-import { isLocked, takeLock } from '../../persistence/system-lock.js';
+import { hasLocks, isLocked, takeLock } from '../../persistence/system-lock.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import type { Address } from '../../redirect/address.js';
 import { mayBeTaken } from '../../redirect/local-servers.js';
@@ -79,7 +79,8 @@ export function developmentDirectory(cwd: string): string {
 export function makeDevelopmentDirectory(directory: string): void {
   mkdirSync(directory, { recursive: true });
   const ignored = join(directory, '.gitignore');
-  if (!isThere(ignored)) writeFileSync(ignored, '*\n');
+  // A full disk may have left it empty.
+  if (!statSync(ignored, { throwIfNoEntry: false })?.size) writeFileSync(ignored, '*\n');
 }
 
 /** Whether a directory has data of `up`: that of one server, or of another beside it. */
@@ -108,6 +109,14 @@ export function runningUp(directory: string): UpRecord | undefined {
 /** Whether an `up` starts, serves or stops there. */
 export function hasOwner(directory: string): boolean {
   return isLocked(directory, OWNER_LOCK);
+}
+
+/** @throws {Error} When the file system has no locks, by which `up`, `down` and `status` find each other. */
+export function requireLocks(directory: string): void {
+  if (!hasLocks(directory))
+    throw new Error(
+      `the file system of ${directory} has no locks, which up needs. Use a project directory on a local disk, or make ${UP_DIRECTORY} a link to one`,
+    );
 }
 
 /** Makes this process the only `up` of the directory until it exits. @returns False if another one is. */
@@ -190,8 +199,14 @@ export function upAt(port: number, cwd: string): string | undefined {
   });
 }
 
-export function requestStop(directory: string): void {
-  writeFileSync(join(directory, STOP_REQUEST), '');
+/** @param isDeleting - Whether the directory is about to be deleted. On a full disk, its record can then go first. */
+export function requestStop(directory: string, isDeleting: boolean): void {
+  try {
+    writeFileSync(join(directory, STOP_REQUEST), '');
+  } catch (error) {
+    if (!isDeleting) throw error;
+    rmSync(join(directory, RECORD), { force: true });
+  }
 }
 
 /** Why the owner must stop; undefined if it need not. Without its directory, nothing could find it. */

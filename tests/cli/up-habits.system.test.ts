@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { ROOT } from '../helpers/packed.js';
 import { freePort, freePorts } from '../helpers/ports.js';
-import { exec, project, VALKEY_TS } from '../helpers/project.js';
+import { exec, needsOwnNetwork, project, VALKEY_TS } from '../helpers/project.js';
 import { until, untilReply } from '../helpers/until.js';
 import { ask } from '../helpers/wire.js';
 
@@ -315,3 +315,22 @@ t.test('the directory of 2.0.0 opens, also after a failover and a crash', async 
     'without its replicas, it has the newest files',
   );
 });
+
+t.test(
+  'on a full disk, up says so, and down --volumes frees the space',
+  needsOwnNetwork(),
+  async (t) => {
+    const script = `
+    mkdir small && mount -t tmpfs -o size=1m none small && cd small && echo {} > package.json
+    fill() { cat /dev/zero > filler 2> /dev/null; }
+    fill; "$@" up -d --port $0; rm filler
+    "$@" up -d --port $0 2> /dev/null && cat .valkey/.gitignore && "$@" down 2> /dev/null
+    rm .valkey/up.log; fill; "$@" up -d --port $0; rm filler
+    "$@" up -d --port $0 2> /dev/null && "$@" cli set a 1; fill
+    "$@" down --volumes 2> /dev/null; echo $? $(ls -A)`;
+    const command = ['unshare', '-rm', 'sh', '-c', script, `${await freePort()}`, ...VALKEY_TS];
+    const { stderr, stdout } = await project(t).run(command);
+    t.equal(stdout, '*\nOK\n0 filler package.json\n');
+    t.equal(stderr.match(/No space left on device/g).length, 2);
+  },
+);

@@ -1,5 +1,7 @@
 /** DEBUG RESTART and DEBUG CRASH-AND-RECOVER. */
+
 import { once } from 'node:events';
+import { isBuiltin } from 'node:module';
 import { connect, createServer as createListener } from 'node:net';
 import t from 'tap';
 import { createCluster, createSentinel, createServer } from '../../in-process/index.js';
@@ -9,7 +11,11 @@ import { until } from '../helpers/until.js';
 import { ask } from '../helpers/wire.js';
 
 async function start(t, options = {}, create = createServer) {
-  const server = await create({ clock: 'manual', ...options });
+  // Outside a known test runner, a server with `dir` needs the parameter.
+  const config = options.config?.dir
+    ? { 'enable-debug-command': 'local', ...options.config }
+    : options.config;
+  const server = await create({ clock: 'manual', ...options, config });
   t.teardown(() => server.close({ save: false }));
   return server;
 }
@@ -74,6 +80,8 @@ t.test('a server that cannot return says so, and keeps its data', { skip }, asyn
   const warnings = [];
   const server = await start(t, { data: { a: '1' }, onWarning: (text) => warnings.push(text) });
   await interrupt(t, server, 'RESTART', 10);
+  // As where the port cannot be reserved.
+  server.lifetime.owner.ports.unreserve();
   const other = createListener().listen(server.port, '127.0.0.1');
   await once(other, 'listening');
   await server.clock.advance(10);
@@ -205,3 +213,23 @@ for (const [name, startAll] of Object.entries(TOPOLOGIES)) {
     t.strictSame([(await primary.call('ROLE'))[0], primary.dump()], ['master', {}]);
   });
 }
+
+t.test(
+  'no other program gets the port meanwhile',
+  { skip: !isBuiltin('node:ffi') && 'it needs node:ffi' },
+  async (t) => {
+    const server = await start(t);
+    const take = (host) => once(createListener().unref().listen(server.port, host), 'listening');
+    await interrupt(t, server, 'RESTART', 500);
+    await server.clock.advance(100);
+    for (const host of ['127.0.0.1', '0.0.0.0'])
+      await t.rejects(take(host), { code: 'EADDRINUSE' });
+    await t.rejects(ask(server.port, 'PING'), { code: 'ECONNREFUSED' });
+    await server.clock.advance(400);
+    await isBack(server);
+    t.equal(`${await ask(server.port, 'PING')}`, '+PONG\r\n');
+    await interrupt(t, server, 'RESTART', 500);
+    await server.close();
+    await t.resolves(take('127.0.0.1'), 'a server that is closed frees it');
+  },
+);

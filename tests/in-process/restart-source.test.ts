@@ -15,7 +15,12 @@ async function run(server, ...lines) {
   for (const line of lines) await server.call(...line.split(' '));
 }
 
-const withAof = (t) => ({ appendonly: 'yes', dir: temporaryFolder(t), 'rdb-key-save-delay': 1000 });
+const withAof = (t) => ({
+  appendonly: 'yes',
+  dir: temporaryFolder(t),
+  'enable-debug-command': 'yes',
+  'rdb-key-save-delay': 1000,
+});
 
 t.test('the source of each kind of restart', async (t) => {
   for (const [isMemoryWhole, aof, mayHaveRdb, ...expected] of [
@@ -100,7 +105,10 @@ t.test('a crash says what it discards', async (t) => {
     [withAof(t), ['CONFIG SET appendonly no'], /discards the changes that the outdated AOF/],
   ]) {
     const warnings = [];
-    const server = await start(t, { config, onWarning: (text) => warnings.push(text) });
+    const server = await start(t, {
+      config: { ...config, 'enable-debug-command': 'yes' },
+      onWarning: (text) => warnings.push(text),
+    });
     await t.rejects(run(server, 'MSET a 1 b 2', ...lines, 'DEBUG CRASH-AND-RECOVER'), /closed/);
     await server.lifetime.endOutage();
     t.matchStrict(warnings, [loss]);
@@ -108,6 +116,9 @@ t.test('a crash says what it discards', async (t) => {
 });
 
 t.test('REST restarts a server with stored data only with enable-debug-command', async (t) => {
+  // Other local clients may do so in a test.
+  process.env.JEST_WORKER_ID = '1';
+  t.teardown(() => void delete process.env.JEST_WORKER_ID);
   for (const [config, isAllowed] of [
     [{}, true],
     [{ save: '', dir: temporaryFolder(t) }, false],

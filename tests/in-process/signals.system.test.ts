@@ -24,7 +24,7 @@ async function start(t, more = '') {
   return { program, stored };
 }
 
-for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) {
+for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGUSR2']) {
   t.test(`${signal} saves, and still ends a program without a listener`, async (t) => {
     const { program, stored } = await start(t);
     program.process.kill(signal);
@@ -61,6 +61,8 @@ const RAISE = `process.kill(process.pid, 'SIGTERM'); process.exit(9)`;
 const RAISERS = {
   'signal-exit': `${SIGNAL_EXIT}.onExit(() => {})`,
   'a listener that raises it again': `process.once('SIGTERM', () => { ${RAISE} })`,
+  'one that has imported kill': `const { kill } = await import('node:process'); process.once('SIGTERM', () => { kill(process.pid); process.exit(9) })`,
+  'one that has kept kill': `const { kill } = process; process.once('SIGTERM', () => { kill(process.pid, 15); process.exit(9) })`,
   'one that does so later': `process.once('SIGTERM', () => setImmediate(() => { ${RAISE} }))`,
 };
 for (const [name, code] of Object.entries(RAISERS)) {
@@ -112,3 +114,22 @@ for (const [name, [config, then]] of Object.entries(NEXT_STEPS)) {
     t.strictSame(await interrupted(t, config, then), wanted);
   });
 }
+
+t.test('outside a test, a client cannot crash a server that has a directory', async (t) => {
+  const library = join(ROOT, 'dist/package/index.cjs');
+  const outcome = async (config, more = '') => {
+    const code = `${more}; require(process.argv[1]).createServer(${JSON.stringify({ config })}).then(async (server) => {
+      await server.call('DEBUG', 'CRASH-AND-RECOVER').catch(({ message }) => console.log(message));
+      process.exit();
+    });`;
+    return (await startCommand(t, ['env', '-i', process.execPath, '-e', code, library]).ended())
+      .stdout;
+  };
+  const stored = () => ({ dir: temporaryFolder(t), save: '3600 1' });
+  t.match(await outcome(stored()), 'DEBUG command not allowed');
+  const dropIn = `require(${JSON.stringify(join(ROOT, 'dist/package/ioredis.cjs'))})`;
+  t.match(await outcome(stored(), dropIn), 'DEBUG command not allowed');
+  t.match(await outcome({}), 'closed');
+  t.match(await outcome({ ...stored(), 'enable-debug-command': 'local' }), 'closed');
+  t.match(await outcome(stored(), `process.env.JEST_WORKER_ID = '1'`), 'closed');
+});

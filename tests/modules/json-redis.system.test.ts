@@ -1,6 +1,9 @@
 /** JSON and Bloom under `emulate redis`. At the end of each test, a server in the default mode replays the effects. */
+
 import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createServer } from 'valkey-ts';
 import { longRunSize } from '../helpers/long-run.js';
@@ -216,3 +219,41 @@ t.test('random writes give a server in the default mode the same data', async (t
   }
   t.ok(accepted > 1000, `${accepted} requests were accepted`);
 });
+
+t.test(
+  "in an AOF, Redis' JSON requests keep their meaning, and so do ours after them",
+  async (t) => {
+    const config = { appendonly: true, dir: temporaryFolder(t) };
+    const files = {
+      'appendonly.aof.1.base.rdb': `REDIS0012\xff${'\0'.repeat(8)}`,
+      'appendonly.aof.1.incr.aof': [
+        'SELECT 0',
+        'JSON.SET k $ [0,1,2,3]',
+        'JSON.ARRTRIM k $ 1 -1',
+        'JSON.DEL k $[?@>2]',
+        'JSON.NUMPOWBY k $[*] 2',
+      ]
+        .map((line) => requestText(line.split(' ')))
+        .join(''),
+      'appendonly.aof.manifest':
+        'file appendonly.aof.1.base.rdb seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\n',
+    };
+    mkdirSync(join(config.dir, 'appendonlydir'));
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(join(config.dir, 'appendonlydir', name), text, 'latin1');
+    const warnings = [];
+    const open = () =>
+      createServer({ config, modules: ['json'], onWarning: (text) => warnings.push(text) });
+    const first = await open();
+    t.equal(await first.call('JSON.GET', 'k'), '[1,4]');
+    // RedisJSON would leave these values as they are.
+    await first.call('JSON.SET', 'text', '$', '["a",true]');
+    await first.call('JSON.CLEAR', 'text', '$[*]');
+    const data = first.dump();
+    await first.close();
+    const second = await open();
+    t.strictSame(second.dump(), data);
+    await second.close();
+    t.strictSame(warnings, []);
+  },
+);

@@ -94,3 +94,25 @@ t.test('reads go on after a short read and after EINTR', async (t) => {
   t.equal(bytes.toString('latin1', 1, 3001), text.slice(-3000));
   file.close();
 });
+
+t.test('on Windows, a rename waits for a program that has the file open', async (t) => {
+  const outcomes = [];
+  for (const [platform, code] of [
+    ['win32', 'EPERM'],
+    ['win32', 'ENOSPC'],
+    ['linux', 'EPERM'],
+  ] as const) {
+    const [disk, path] = [new SystemDisk(platform), fileWith(t, 'x')];
+    let failures = 2;
+    const held = (original, ...args) => (failures-- > 0 ? failing(code)() : original(...args));
+    const attempt = (name, work) =>
+      patched(name, held, work).then(
+        () => 'done',
+        ({ code }) => code,
+      );
+    outcomes.push(await attempt('renameSync', () => disk.rename(path, `${path}2`)));
+    failures = 2;
+    outcomes.push(await attempt('rename', () => disk.renameAsync(`${path}2`, path)));
+  }
+  t.strictSame(outcomes, ['done', 'done', 'ENOSPC', 'ENOSPC', 'EPERM', 'EPERM']);
+});

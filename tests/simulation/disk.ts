@@ -167,6 +167,10 @@ export class SimulatedDisk extends SystemDisk {
     return isOwn ? null : { renew: () => true, release() {} };
   }
 
+  isLocked(): boolean {
+    return false;
+  }
+
   makeFolder(path: string): void {
     this.call(() => fs.mkdirSync(path));
   }

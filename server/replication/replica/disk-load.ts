@@ -105,6 +105,8 @@ export class DiskLoad implements RdbReceiver {
       if (ownership.obstacle() === undefined) removeQuietly(disk, finalPath);
       return null;
     }
+    // It becomes the base of the AOF. To pass through `dbfilename` would delete that file, and with it its permissions.
+    if (config.values.appendonly && config.values.aofUseRdbPreamble) return path;
     if (ownership.staysInMemory()) {
       disk.discard(path);
       return null;

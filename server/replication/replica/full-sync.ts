@@ -145,6 +145,7 @@ export class FullSyncReceiver {
       log.notice('PRIMARY <-> REPLICA sync: Finished with success');
       // Before any of the stream is applied, so that the RDB can serve as the AOF's base.
       this.parts.aof.resume(path);
+      if (path !== null && path === load.path) this.context.disk.discard(path);
     } catch (error) {
       this.fail(sync, error);
     }

@@ -42,6 +42,7 @@ export interface PrimaryLinkParts {
   readonly replication: Replication;
   readonly fullSync: FullSyncReceiver;
   readonly missingData: MissingData;
+  readonly rdbSave: { readonly ownership: { followRole(): void } };
   readonly loading: Pick<Loading, 'isOfRedis' | 'position'>;
   /** The remaining parts are constructed after this one. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
@@ -501,6 +502,7 @@ export class PrimaryLink implements HandshakeHost {
         if (client.closed) return this.lost();
         primaryStream.client = client;
         this.parts.missingData.synced();
+        this.parts.rdbSave.ownership.followRole();
         primaryStream.acknowledge();
       });
     });

@@ -19,7 +19,7 @@ export interface RdbReceiver {
   prepare(): Promise<void>;
   /** Called after `prepare`. Resolves when the data is in place; the caller then ends the load. */
   finish(): Promise<void>;
-  /** Called after `finish`: gives the RDB file its final name. Returns its path; null if no file stays. */
+  /** Called after `finish`: gives the RDB file its final name, unless the AOF is going to take it. Returns its path; null if no file stays. */
   keepFile?(): string | null;
   /** Deletes the temporary file and any half-loaded data. Returns whether the old data is gone. */
   discard(): boolean;

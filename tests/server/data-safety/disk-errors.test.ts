@@ -117,8 +117,9 @@ async function replicaAfterFailedRename(scene: Scene, settings: Record<string, s
   await ask(replica, 'set old 1', 'save');
   const { disk } = replica;
   const rename = disk.rename.bind(disk);
+  let failed = 0;
   disk.rename = (from, to) => {
-    if (to === join(replica.folder, 'dump.rdb')) disk.fail(0, 1);
+    if (to.endsWith('.rdb') && failed++ === 0) disk.fail(0, 1);
     rename(from, to);
   };
   await ask(replica, `replicaof ${primary.host} ${PORT}`);
@@ -149,7 +150,8 @@ for (const [name, settings] of Object.entries({
   t.test(`${name} stores a full sync that the replica could not rename`, async (t) => {
     const scene = new Scene(t);
     const { primary, replica } = await replicaAfterFailedRename(scene, settings);
-    t.equal(scene.count('Failed trying to rename the temp DB'), 1);
+    t.equal(scene.count('Failed trying to rename the temp DB'), settings === AOF ? 0 : 1);
+    t.equal(scene.count('Reused RDB file'), 0);
     primary.kill();
     await scene.timeline.advance(62_000);
     await scene.idle(replica);

@@ -210,7 +210,12 @@ t.test('a repair leaves no lock file, and waits for no server', async (t) => {
 });
 
 t.test('DEBUG RESTART does not mark a complete AOF as outdated', async (t) => {
-  const config = { appendonly: true, dir: temporaryFolder(t), save: '3600 1' };
+  const config = {
+    appendonly: true,
+    dir: temporaryFolder(t),
+    save: '3600 1',
+    'enable-debug-command': 'yes',
+  };
   const server = await createServer({ config, data: { a: 1 } });
   await server.call('DEBUG', 'RESTART').catch(() => {});
   await untilReply(() => server.call('GET', 'a').catch(String), /^1$/);

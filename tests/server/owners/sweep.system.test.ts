@@ -1,8 +1,9 @@
 /**
- * Two or three servers start, write and end in one directory, in a random order. Each has the data that it last made
+ * Two or three servers start, write, change roles and end in one directory, in a random order, as one user or two, and on
+ * a local disk or a share. Each has the data that it last made
  * durable, or is rejected without changing a file. `SEED=123` selects one run.
  */
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
+import { chownSync, cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Random } from '../../../runtime/random.js';
@@ -11,10 +12,12 @@ import { freePort } from '../../helpers/ports.js';
 import { temporaryFolder } from '../../helpers/program.js';
 import { needsOwnNetwork } from '../../helpers/project.js';
 import { oneOf, simulationSeeds } from '../../helpers/seeded.js';
+import { NEEDS_SHARES, shareLibrary } from '../../helpers/shares.js';
 import { until, untilReply } from '../../helpers/until.js';
-import { tryStart } from './tenant.js';
+import { NEEDS_USERS, tryStart } from './tenant.js';
 
 const STEPS = 14;
+const SERVICE_USER = 4321;
 const RELEASES = join(ROOT, 'tests/fixtures/releases');
 
 /** Fills the directory. Each has the key `stored` in its usual files. */
@@ -66,7 +69,7 @@ async function planServers(random: Random) {
 function filesIn(dir: string) {
   const entries = readdirSync(dir, { recursive: true, withFileTypes: true });
   return entries
-    .filter(({ name }) => !name.endsWith('.lock'))
+    .filter(({ name }) => !name.startsWith('.valkey-ts-'))
     .map((one) => join(one.parentPath, one.name) + (one.isFile() ? contentsOf(one) : ''))
     .sort();
 }
@@ -80,8 +83,24 @@ async function run(t, seed: number) {
   const state = oneOf(random, ['empty', ...Object.keys(STARTING_STATES)]);
   for (const one of servers) if (state !== 'empty' && one.family === '') one.durable = ['stored'];
   STARTING_STATES[state]?.(dir, servers.at(-1));
-  const history = [state, ...servers.map((one) => JSON.stringify(one))];
-  const [primary, replica] = servers[1].isReplica ? servers : [];
+  const share = NEEDS_SHARES.skip
+    ? undefined
+    : oneOf(random, [undefined, undefined, 'SMB', 'NFS without locks']);
+  const preload = share && shareLibrary(t, share);
+  // root starts a server in the directory of a service. An AOF of root could not be continued by that user, as in Valkey.
+  const hasUsers =
+    random.int(3) === 0 && !NEEDS_USERS.skip && !servers.some(({ hasAof }) => hasAof);
+  if (hasUsers)
+    for (const name of ['', ...readdirSync(dir, { recursive: true })])
+      chownSync(join(dir, name), SERVICE_USER, SERVICE_USER);
+  if (hasUsers) for (const one of servers) one.isolation = 'none';
+  const history = [
+    state,
+    `${share}`,
+    `users: ${hasUsers}`,
+    ...servers.map((one) => JSON.stringify(one)),
+  ];
+  let [primary, replica] = servers[1].isReplica ? servers : [];
   const relativesOf = (server) =>
     servers.filter((one) => one !== server && one.family === server.family);
   const inSync = async () => {
@@ -90,11 +109,14 @@ async function run(t, seed: number) {
   };
 
   async function start(server) {
+    // Without locks, nothing protects a second server.
+    if (share === 'NFS without locks') for (const one of servers) if (one.running) await end(one);
+    const user = hasUsers ? oneOf(random, [0, SERVICE_USER]) : 0;
     const others = relativesOf(server).filter(({ running }) => running);
     // A sync that is under way changes files.
     if (server !== primary && server !== replica) await inSync();
     const before = filesIn(dir);
-    const result = await tryStart(t, dir, server);
+    const result = await tryStart(t, dir, { ...server, preload, user });
     const mustOwn = (one) => !one.isReplica && (one.saves || one.hasAof);
     const clashes = (one) => (mustOwn(server) && mustOwn(one)) || (server.hasAof && one.hasAof);
     if (typeof result === 'string') {
@@ -143,6 +165,21 @@ async function run(t, seed: number) {
     server.running = null;
   }
 
+  const mayChangeRoles = () =>
+    primary?.running && replica.running && !primary.hasAof && !replica.hasAof;
+
+  async function changeRoles() {
+    await inSync();
+    await untilReply(() => primary.running.ask('FAILOVER'), /^\+OK/);
+    await untilReply(() => replica.running.ask('ROLE'), /master/);
+    [primary, replica] = [replica, primary];
+    const { replicaof: _, ...config } = primary.config;
+    Object.assign(primary, { config, durable: replica.durable, isReplica: false });
+    Object.assign(replica, { hasWritten: true, isReplica: true });
+    replica.config = { ...replica.config, replicaof: `127.0.0.1 ${primary.port}` };
+    await inSync();
+  }
+
   async function check() {
     for (const { durable, family, index, isReplica, running } of servers) {
       if (running === null) continue;
@@ -163,6 +200,11 @@ async function run(t, seed: number) {
     history.push(`${action} ${server.index}`);
     if (action === 'write') await write(server, step);
     else await { start, end }[action](server);
+    if (mayChangeRoles() && random.int(2) === 0) {
+      history.push('change of roles');
+      await changeRoles();
+      await write(primary, step);
+    }
     await check();
   }
   history.push('all end, and each starts alone');

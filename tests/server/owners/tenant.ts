@@ -1,6 +1,6 @@
 /** One of several servers that share a directory, each in a process of its own. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { ROOT } from '../../helpers/packed.js';
 import { programCommand, startCommand, temporaryFolder } from '../../helpers/program.js';
 import { connect } from '../../helpers/wire.js';
@@ -13,7 +13,13 @@ export interface Settings {
   /** The namespaces that it has to itself. */
   readonly isolation?: 'none' | 'pid' | 'pid and network';
   readonly config?: Record<string, string>;
+  /** The ID of its user and group. That user may read all files, to reach the program. */
+  readonly user?: number;
+  /** See `shareLibrary`. */
+  readonly preload?: string;
 }
+
+export const NEEDS_USERS = { skip: process.getuid?.() !== 0 && 'it needs root' };
 
 const EMBEDDED = `
   const [library, options, socket] = process.argv.slice(1);
@@ -49,8 +55,21 @@ function commandOf({ config = {}, isEmbedded, port }: Settings, socket: string):
 
 /** Starts a server in the working directory `cwd`. Resolves to its log if it is rejected. */
 export async function tryStart(t, cwd: string, settings: Settings) {
-  const { isolation = 'none' } = settings;
+  const { isolation = 'none', preload, user } = settings;
   const socket = join(temporaryFolder(t), 'socket');
+  if (user) chmodSync(dirname(socket), 0o777);
+  const asUser = user
+    ? [
+        'setpriv',
+        `--reuid=${user}`,
+        `--regid=${user}`,
+        '--clear-groups',
+        '--inh-caps=+dac_read_search',
+        '--ambient-caps=+dac_read_search',
+        '--securebits=+no_setuid_fixup',
+      ]
+    : [];
+  const onShare = preload ? ['env', `LD_PRELOAD=${preload}`] : [];
   const wrappers = {
     none: [],
     pid: IN_CONTAINER,
@@ -64,7 +83,13 @@ export async function tryStart(t, cwd: string, settings: Settings) {
     ],
   };
   const inDirectory = ['sh', '-c', 'cd "$0" && exec "$@"', cwd];
-  const command = [...inDirectory, ...wrappers[isolation], ...commandOf(settings, socket)];
+  const command = [
+    ...inDirectory,
+    ...wrappers[isolation],
+    ...asUser,
+    ...onShare,
+    ...commandOf(settings, socket),
+  ];
   const program = startCommand(t, command);
   try {
     await program.says('Ready to accept');

@@ -35,6 +35,5 @@ t.test('files have their modes after each kind of write', needsPosix('modes'), a
   const primary = closing(t, await createServer({ config: { 'repl-diskless-sync-delay': 0 } }));
   await server.call('REPLICAOF', '127.0.0.1', primary.port);
   await untilReply(() => server.call('INFO', 'replication'), /link_status:up/);
-  const { 'dump.rdb': _, ...ofAof } = CHOSEN;
-  t.strictSame(await after(), ofAof, 'the file of a full sync becomes the base');
+  t.strictSame(await after(), CHOSEN, 'the file of a full sync becomes the base');
 });

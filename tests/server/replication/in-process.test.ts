@@ -1,5 +1,9 @@
 /** Replicas in a test's process, in virtual time. */
+import { chmodSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { needsPosix } from '../../helpers/platform.js';
+import { advanceUntil, folder } from '../../helpers/replicas.js';
 import { type StartedServer, startServer } from '../../helpers/server.js';
 
 const CONFIG = {
@@ -266,3 +270,26 @@ t.test('the stream goes on in the database that it had selected', async (t) => {
     t.strictSame(one.server.dump({ db: 3 }), { a: '1', b: '1', c: '1' });
   }
 });
+
+for (const appendonly of ['no', 'yes']) {
+  t.test(
+    `a full sync keeps the mode of dump.rdb: appendonly ${appendonly}`,
+    needsPosix('modes'),
+    async (t) => {
+      const primary = await startPrimary(t, { data: { a: '1' } });
+      const { clock, network } = primary.server;
+      const config = { appendonly, dir: folder(t), save: '' };
+      const replica = await startServer(t, { clock, config, network });
+      const path = join(config.dir, 'dump.rdb');
+      await replica.call('SAVE');
+      chmodSync(path, 0o640);
+      await follow(replica, primary);
+      await advanceUntil(replica, /master_link_status:up/);
+      t.equal(statSync(path).mode & 0o777, 0o640);
+      t.strictSame(
+        readdirSync(config.dir).filter((name) => name.includes('temp-')),
+        [],
+      );
+    },
+  );
+}
