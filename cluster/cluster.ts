@@ -7,7 +7,13 @@
 
 import { isSameSet } from '../datatypes/keyspace/slot-set.js';
 import { copied } from '../protocol/bytes/byte-views.js';
-import { continueElection, receiveVote, receiveVoteRequest, resetElection } from './election.js';
+import {
+  continueElection,
+  receiveDenial,
+  receiveVote,
+  receiveVoteRequest,
+  resetElection,
+} from './election.js';
 import {
   broadcastFail,
   clearFailed,
@@ -290,6 +296,7 @@ export class Cluster {
     if (packet.type === 'fail') receiveFail(state, node, packet.failedId);
     else if (packet.type === 'authRequest') receiveVoteRequest(state, node, sender);
     else if (packet.type === 'authAck') receiveVote(state, node, sender);
+    else if (packet.type === 'authNack') receiveDenial(state, node, packet);
     else if (packet.type === 'mfStart') receiveManualFailover(state, node);
     else if (packet.type === 'update') receiveUpdate(state, node, packet);
   }

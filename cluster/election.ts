@@ -4,11 +4,13 @@
  * Replicas wait before they ask, those with less data longer. So the best one usually gets the votes, and two do not
  * ask at the same time. Each primary votes once in an epoch. So an epoch has at most one winner.
  */
+
 import { invariant } from '../runtime/invariant.js';
+import { isFailureRecent } from './failure-detection.js';
 import { broadcastPong } from './gossip.js';
 import { verifySlotsWithData } from './leftover-keys.js';
 import { type ClusterNode, nameOf } from './node.js';
-import { NodeFlag, type Sender } from './packet.js';
+import { NodeFlag, type Packet, type Sender, type VoteDenial } from './packet.js';
 import { becomePrimary } from './roles.js';
 import { sendUpdateIfStale } from './slot-claims.js';
 import type { ClusterState, Election } from './state.js';
@@ -18,6 +20,9 @@ const MAX_STEP_MS = 500;
 const WITHOUT_DATA_MS = 500;
 const MIN_AUTH_TIMEOUT_MS = 2000;
 const LOG_PERIOD_MS = 1000;
+const PASSING_DENIALS: readonly VoteDenial[] = ['req-epoch-old', 'already-voted', 'stale-config'];
+const NO_DATA =
+  'Replication offset is 0, or the data is missing: this replica has not synced with its primary.';
 const DATA_TOO_OLD =
   'Disconnected from primary for longer than allowed. ' +
   "Please check the 'cluster-replica-validity-factor' configuration option.";
@@ -26,8 +31,14 @@ const DATA_TOO_OLD =
 export function continueElection(state: ClusterState): void {
   const { nowMs, myself } = state;
   const { primary } = myself;
-  if (primary === null || !myself.isReplica || !needsFailover(state, primary)) {
+  const isManual = state.manualFailover?.canStart === true;
+  const isOff = !primary?.isFailed || state.settings.replicaNoFailover === 'yes';
+  if (primary === null || !myself.isReplica || (isOff && !isManual)) {
     state.cantFailover.reason = '';
+    return;
+  }
+  if (state.declinesFailover && !isManual) {
+    logCantFailover(state, NO_DATA);
     return;
   }
   if (!hasFreshData(state)) {
@@ -42,6 +53,7 @@ export function continueElection(state: ClusterState): void {
   if (state.election?.isManual && !state.manualFailover?.canStart) {
     resetElection(state, 'news that the primary has failed');
   }
+  giveUpIfLost(state);
   const limitMs = Math.max(state.settings.nodeTimeoutMs * 2, MIN_AUTH_TIMEOUT_MS);
   if (state.election === null || nowMs - state.election.startsAtMs > limitMs * 2) {
     state.election = scheduleElection(state);
@@ -77,7 +89,8 @@ function logCantFailover(
 ): void {
   const { cantFailover, host, nodes, nowMs } = state;
   const { loggedAtMs, reason: former } = cantFailover;
-  const periodMs = reason === DATA_TOO_OLD ? LOG_PERIOD_MS * 10 : LOG_PERIOD_MS;
+  const periodMs =
+    reason === DATA_TOO_OLD || reason === NO_DATA ? LOG_PERIOD_MS * 10 : LOG_PERIOD_MS;
   if (reason === former && nowMs - loggedAtMs < periodMs) return;
   cantFailover.reason = reason;
   cantFailover.loggedAtMs = nowMs;
@@ -85,10 +98,6 @@ function logCantFailover(
   if (counted === null) return;
   const votes = `Number of votes received so far: ${counted.voters.size}`;
   host.log('notice', `Needed quorum: ${nodes.quorum}. ${votes}`);
-}
-
-function needsFailover(state: ClusterState, primary: ClusterNode): boolean {
-  return state.manualFailover?.canStart === true || (primary.isFailed && !state.declinesFailover);
 }
 
 /** Whether a promotion would end a load, or find the data gone that a manual failover has counted on. */
@@ -109,7 +118,7 @@ function hasFreshData(state: ClusterState): boolean {
 
 /** The unit of all delays. */
 function stepMs({ settings }: ClusterState): number {
-  return Math.min(Math.floor(settings.nodeTimeoutMs / 30), MAX_STEP_MS);
+  return settings.failoverDelayMs ?? Math.min(Math.floor(settings.nodeTimeoutMs / 30), MAX_STEP_MS);
 }
 
 function scheduleElection(state: ClusterState): Election {
@@ -119,12 +128,14 @@ function scheduleElection(state: ClusterState): Election {
     startsAtMs: nowMs,
     epoch: 0,
     voters: new Set(),
+    deniers: new Set(),
     rank: 0,
     primaryRank: 0,
   };
   if (manualFailover === null) {
     const step = stepMs(state);
-    election.startsAtMs += step + host.randomInt(Math.max(step, 1));
+    const isRandom = state.settings.failoverDelayMs === undefined;
+    election.startsAtMs += step + (isRandom ? host.randomInt(Math.max(step, 1)) : 0);
     if (host.replicationOffset() === 0) election.startsAtMs += WITHOUT_DATA_MS;
     if (updateStart(state, election)) {
       host.log(
@@ -137,7 +148,8 @@ function scheduleElection(state: ClusterState): Election {
   state.host.log(
     'notice',
     `Start of election delayed for ${startsAtMs - nowMs} milliseconds ` +
-      `(rank #${rank}, primary rank #${primaryRank}, offset ${host.replicationOffset()}).`,
+      `(rank #${rank}, primary rank #${primaryRank}, offset ${host.replicationOffset()}, ` +
+      `replica priority ${state.myself.extensions.replicaPriority}).`,
   );
   return election;
 }
@@ -205,13 +217,16 @@ function isBestRanked({ host, myself }: ClusterState, { primaryRank, rank }: Ele
 }
 
 function requestVotes(state: ClusterState, election: Election): void {
-  state.currentEpoch++;
+  const { currentEpoch, settings } = state;
+  state.currentEpoch = Math.max(settings.failoverEpoch ?? currentEpoch + 1, currentEpoch, 1);
+  settings.failoverEpoch = undefined;
   election.epoch = state.currentEpoch;
   state.changed('synced');
   const epochs = `epoch ${election.epoch}, node config epoch is ${state.myself.epoch}`;
   state.host.log('notice', `Starting a failover election for ${epochs}`);
-  // Others may not have heard yet that the primary has failed.
-  const forceAck = state.manualFailover !== null || isBestRanked(state, election);
+  // Others may not have heard yet that the primary has failed. Later they know best, because they may have reached it again.
+  const isNews = isFailureRecent(state, state.myself.primary ?? state.myself);
+  const forceAck = state.manualFailover !== null || (isNews && isBestRanked(state, election));
   state.broadcast({ type: 'authRequest', sender: state.sender(forceAck) });
 }
 
@@ -224,10 +239,53 @@ export function resetElection(state: ClusterState, cause: string, reason = ''): 
   state.host.log('warning', `${progress} Resetting the election${reason && ` since ${reason}`}.`);
 }
 
+/** Whether a node's answer is still awaited. */
+function mayAnswer(
+  { deniers, epoch, voters }: Election,
+  { id, isVotingPrimary }: ClusterNode,
+): boolean {
+  return epoch > 0 && isVotingPrimary && !voters.has(id) && !deniers.has(id);
+}
+
 /** A primary voted for this replica. */
-export function receiveVote({ election }: ClusterState, voter: ClusterNode, sender: Sender): void {
-  if (election === null || election.epoch === 0 || !voter.isVotingPrimary) return;
-  if (sender.currentEpoch >= election.epoch) election.voters.add(voter.id);
+export function receiveVote(state: ClusterState, voter: ClusterNode, sender: Sender): void {
+  const { election, host, nodes } = state;
+  if (election === null || !mayAnswer(election, voter) || sender.currentEpoch < election.epoch)
+    return;
+  election.voters.add(voter.id);
+  const count = `ACKs ${election.voters.size}, quorum ${nodes.quorum}`;
+  host.log(
+    'notice',
+    `Failover auth ACK from ${nameOf(voter)} for epoch ${election.epoch} (${count})`,
+  );
+}
+
+/** A primary has denied its vote. To count reasons that outlast the epoch would start one election after another. */
+export function receiveDenial(
+  { election, host }: ClusterState,
+  voter: ClusterNode,
+  { epoch, reason }: Extract<Packet, { readonly type: 'authNack' }>,
+): void {
+  if (election?.epoch !== epoch || !mayAnswer(election, voter)) return;
+  const isPassing = PASSING_DENIALS.includes(reason);
+  if (isPassing) election.deniers.add(voter.id);
+  const denial = `auth NACK [${reason}] from ${nameOf(voter)} for epoch ${epoch}`;
+  host.log('notice', `${isPassing ? 'Failover' : 'Ignoring failover'} ${denial}`);
+}
+
+/** After a split vote, the next election need not wait until this one has expired. Failed voters alone would end that one too. */
+function giveUpIfLost(state: ClusterState): void {
+  const { election, host, nodes } = state;
+  if (election === null || election.deniers.size === 0) return;
+  const { deniers, epoch, voters } = election;
+  const dead = nodes.voters.filter((node) => node.isFailed && mayAnswer(election, node)).length;
+  if (nodes.voters.length - deniers.size - dead >= nodes.quorum) return;
+  const count = `ACKs ${voters.size}, NACKs ${deniers.size}, dead voters ${dead}`;
+  host.log(
+    'notice',
+    `Failover election for epoch ${epoch} cannot reach quorum ${nodes.quorum} (${count}). Resetting the election.`,
+  );
+  state.election = null;
 }
 
 function win(state: ClusterState, primary: ClusterNode, { epoch, voters }: Election): void {
@@ -259,37 +317,44 @@ export function receiveVoteRequest(
   sender: Sender,
 ): void {
   if (!state.myself.isVotingPrimary) return;
-  const [name, epoch] = [nameOf(replica), `for epoch ${sender.currentEpoch}`];
-  const deny = (text: string) => state.host.log('warning', `Failover auth denied to ${text}`);
+  const [name, epoch] = [nameOf(replica), sender.currentEpoch];
+  const denied = denialOf(state, replica, sender);
+  if (denied === null) {
+    state.vote(epoch);
+    state.host.log('notice', `Failover auth granted to ${name} for epoch ${epoch}`);
+    state.send(replica, { type: 'authAck', sender: state.sender() });
+    return;
+  }
+  const [reason, text] = denied;
+  state.host.log('warning', `Failover auth denied to ${name}${text}`);
+  if ((sender.flags & NodeFlag.authNackSupported) !== 0)
+    state.send(replica, { type: 'authNack', sender: state.sender(), epoch, reason });
+}
+
+/** Why a vote is denied, with the end of the line for the log; null if it is granted. */
+function denialOf(
+  state: ClusterState,
+  replica: ClusterNode,
+  sender: Sender,
+): [VoteDenial, string] | null {
+  const { currentEpoch, lastVoteEpoch } = state;
+  const epoch = sender.currentEpoch;
   if (replica.primary === state.myself) {
     state.challengedUntilMs = state.nowMs + state.settings.manualFailoverTimeoutMs;
-    if (state.slots.granted.size > 0) return deny(`${name}: my slots are being handed over`);
+    if (state.slots.granted.size > 0) return ['not-safe', ': my slots are being handed over'];
   }
-  const untimely = denialByEpoch(state, sender);
-  if (untimely !== '') return deny(`${name}: ${untimely}`);
-  const unfit = denialByRole(replica, sender);
-  if (unfit !== '') return deny(`${name} ${epoch}: ${unfit}`);
+  if (state.isInWritableDelay && !state.hasStalled)
+    return ['not-safe', ': it is not safe to vote in this moment'];
+  if (epoch < currentEpoch)
+    return ['req-epoch-old', `: reqEpoch (${epoch}) < curEpoch(${currentEpoch})`];
+  if (lastVoteEpoch >= epoch)
+    return ['already-voted', `: already voted for epoch ${lastVoteEpoch}`];
+  const inEpoch = ` for epoch ${epoch}`;
+  if (replica.isPrimary) return ['req-is-primary', `${inEpoch}: it is a primary node`];
+  if (replica.primary === null) return ['no-primary', `${inEpoch}: I don't know its primary`];
+  if (!replica.primary.isFailed && !sender.forceAck)
+    return ['primary-up', `${inEpoch}: its primary is up`];
   // A replica with a stale slot configuration gets an UPDATE, or it would be denied for ever.
   const outdated = sendUpdateIfStale(state, replica, sender.configEpoch, sender.slots);
-  if (outdated !== '') return deny(`${name}: ${outdated}`);
-  state.vote(sender.currentEpoch);
-  state.host.log('notice', `Failover auth granted to ${name} ${epoch}`);
-  state.send(replica, { type: 'authAck', sender: state.sender() });
-}
-
-function denialByEpoch(state: ClusterState, sender: Sender): string {
-  const { currentEpoch, lastVoteEpoch } = state;
-  if (state.isInWritableDelay && !state.hasStalled) return 'it is not safe to vote in this moment';
-  if (sender.currentEpoch < currentEpoch) {
-    return `reqEpoch (${sender.currentEpoch}) < curEpoch(${currentEpoch})`;
-  }
-  if (lastVoteEpoch >= sender.currentEpoch) return `already voted for epoch ${lastVoteEpoch}`;
-  return '';
-}
-
-function denialByRole(replica: ClusterNode, sender: Sender): string {
-  if (replica.isPrimary) return 'it is a primary node';
-  if (replica.primary === null) return "I don't know its primary";
-  if (!replica.primary.isFailed && !sender.forceAck) return 'its primary is up';
-  return '';
+  return outdated === '' ? null : ['stale-config', `: ${outdated}`];
 }

@@ -67,8 +67,7 @@ export function markFailed(state: ClusterState, node: ClusterNode): void {
 
 /** Clears PFAIL, and FAIL if it may. Valkey: `clearNodeFailureIfNeeded`. */
 export function receivePong(state: ClusterState, node: ClusterNode): void {
-  const { nowMs, settings } = state;
-  node.contact.pongReceivedAtMs = nowMs;
+  node.contact.pongReceivedAtMs = state.nowMs;
   node.contact.pingSentAtMs = 0;
   if (node.has(NodeFlag.pfail)) {
     node.setFlag(NodeFlag.pfail, false);
@@ -76,9 +75,12 @@ export function receivePong(state: ClusterState, node: ClusterNode): void {
   }
   if (!node.isFailed) return;
   // A primary with slots keeps FAIL for two node timeouts, so that a failover can finish.
-  const waitedMs = nowMs - node.contact.failedAtMs;
-  if (node.isVotingPrimary && waitedMs <= settings.nodeTimeoutMs * FAIL_VALIDITY_TIMEOUTS) return;
+  if (node.isVotingPrimary && isFailureRecent(state, node)) return;
   clearFailed(state, node, clearReason(node));
+}
+
+export function isFailureRecent({ nowMs, settings }: ClusterState, node: ClusterNode): boolean {
+  return nowMs - node.contact.failedAtMs <= settings.nodeTimeoutMs * FAIL_VALIDITY_TIMEOUTS;
 }
 
 function clearReason({ isReplica, isVotingPrimary }: ClusterNode): string {

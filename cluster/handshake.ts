@@ -71,13 +71,11 @@ export function maintainLink(state: ClusterState, node: ClusterNode): void {
   }
   const { outbound } = node.contact;
   if (outbound !== null) {
-    const limitMs = settings.nodeTimeoutMs / 2;
-    const isUseless =
-      node.contact.pingSentAtMs > 0 &&
-      nowMs -
-        Math.max(node.contact.pingSentAtMs, node.contact.dataReceivedAtMs, outbound.createdAtMs) >
-        limitMs;
-    if (!isUseless) return;
+    const { dataReceivedAtMs, pingSentAtMs } = node.contact;
+    const waitedMs = nowMs - Math.max(pingSentAtMs, outbound.createdAtMs);
+    const isSilent = Math.min(waitedMs, nowMs - dataReceivedAtMs) > settings.nodeTimeoutMs / 2;
+    // The node's own pings do not answer one that was lost, and only a new link sends another.
+    if (pingSentAtMs === 0 || !(isSilent || waitedMs > settings.nodeTimeoutMs)) return;
     closeLink(state, outbound);
   }
   if (node.has(NodeFlag.noAddr) || settings.skipsReconnects) return;

@@ -19,6 +19,8 @@ export const PacketType = {
   mfStart: 8,
   module: 9,
   shardPublish: 10,
+  /** A vote is denied. */
+  authNack: 11,
 } as const;
 
 /** Valkey's `CLUSTER_NODE_*`. In gossip they are the sender's view of another node. */
@@ -41,7 +43,21 @@ export const NodeFlag = {
   lightModuleSupported: 4096,
   /** A replica that has marked its primary as FAIL. */
   myPrimaryFail: 8192,
+  authNackSupported: 16_384,
 } as const;
+
+/** Why a vote is denied, by its number on the wire. */
+export const DENIALS = [
+  'unknown',
+  'not-safe',
+  'req-epoch-old',
+  'already-voted',
+  'req-is-primary',
+  'no-primary',
+  'primary-up',
+  'stale-config',
+] as const;
+export type VoteDenial = (typeof DENIALS)[number];
 
 export const PFAIL_OR_FAIL = NodeFlag.pfail | NodeFlag.fail;
 
@@ -120,6 +136,13 @@ export type Packet =
       readonly ownerSlots: Uint8Array;
     }
   | { readonly type: 'authRequest' | 'authAck' | 'mfStart'; readonly sender: Sender }
+  | {
+      readonly type: 'authNack';
+      readonly sender: Sender;
+      /** That of the request. */
+      readonly epoch: number;
+      readonly reason: VoteDenial;
+    }
   | {
       readonly type: 'publish' | 'shardPublish';
       /** Null for a light packet: the link tells who sends it. */

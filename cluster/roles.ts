@@ -98,8 +98,15 @@ export function updateRole(
     return false;
   }
   if (primary !== null) inferPrimary(state, primary, sender);
-  if (node.isPrimary) demote(state, node, primary, sender);
+  // An incomplete nodes.conf may have left it without a role.
+  if (!node.isReplica) demote(state, node, primary, sender);
   if (primary === null || primary === node || node.primary === primary) return true;
+  // The view of the other nodes is stale, and their own packets will correct it.
+  if (chainOf(primary).has(node)) {
+    const claim = `claim of node ${nameOf(node)} that it replicates node ${nameOf(primary)}`;
+    state.host.log('notice', `Ignoring ${claim}: it would close a replicaof cycle`);
+    return true;
+  }
   state.host.log(
     'notice',
     `Node ${nameOf(node)} is now a replica of node ${nameWithShard(primary)}`,
@@ -110,6 +117,13 @@ export function updateRole(
   node.shardId = primary.shardId;
   state.changed();
   return true;
+}
+
+/** A node, its primary, that one's primary, and so on. The nodes.conf of an older version may have a cycle. */
+function chainOf(node: ClusterNode): Set<ClusterNode> {
+  const chain = new Set([node]);
+  for (const { primary } of chain) if (primary !== null) chain.add(primary);
+  return chain;
 }
 
 /**
@@ -131,7 +145,13 @@ function isStaleDemotion(
 
 /** A replica may announce a failover before its new primary does. This node's own role is never inferred. */
 function inferPrimary(state: ClusterState, primary: ClusterNode, { configEpoch }: Sender): void {
-  if (primary.isPrimary || primary.isMyself || configEpoch <= primary.epoch) return;
+  if (primary.isPrimary || primary.isMyself) return;
+  if (
+    chainOf(primary)
+      .values()
+      .some(({ epoch }) => configEpoch <= epoch)
+  )
+    return;
   setNodeAsPrimary(state, primary);
   primary.configEpoch = configEpoch;
 }
@@ -143,7 +163,8 @@ function demote(
   primary: ClusterNode | null,
   sender: Sender,
 ): void {
-  const successor = primary?.isPrimary && isInSameShard(node, primary) ? primary : null;
+  const hasSuccessor = node.isPrimary && primary?.isPrimary && isInSameShard(node, primary);
+  const successor = hasSuccessor ? primary : null;
   if (successor === null) leaveShard(state, node, primary);
   else handOverSlots(state, node, successor, sender);
   node.setFlag(NodeFlag.primary | NodeFlag.migrateTo, false);

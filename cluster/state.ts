@@ -8,7 +8,10 @@ import { SlotMap } from './slot-map.js';
 
 /** The capabilities of every node of this version, as bits of `NodeFlag`. */
 export const CAPABILITIES =
-  NodeFlag.extensionsSupported | NodeFlag.lightPublishSupported | NodeFlag.lightModuleSupported;
+  NodeFlag.extensionsSupported |
+  NodeFlag.lightPublishSupported |
+  NodeFlag.lightModuleSupported |
+  NodeFlag.authNackSupported;
 
 const MIN_HANDSHAKE_TIMEOUT_MS = 1000;
 /** After a start, a primary neither serves nor votes for this long, in case a replica was promoted meanwhile. */
@@ -41,6 +44,10 @@ export interface ClusterSettings {
   /** For DEBUG: no ping each second to a node chosen by chance, and no new links for those that are lost. */
   skipsRandomPings?: boolean;
   skipsReconnects?: boolean;
+  /** For DEBUG: the unit of an election's delays, which then have no random part. */
+  failoverDelayMs?: number | undefined;
+  /** For DEBUG: the epoch of the next election, so that several replicas can split a vote. */
+  failoverEpoch?: number | undefined;
 }
 
 export const DEFAULT_SETTINGS: ClusterSettings = {
@@ -70,6 +77,8 @@ export interface Election {
   epoch: number;
   /** The IDs of those who voted for it. */
   readonly voters: Set<string>;
+  /** The IDs of those who have denied their vote, but may give it in a later epoch. */
+  readonly deniers: Set<string>;
   /** This replica's rank among its primary's replicas, and the primary's rank among the failed ones. 0 goes first. */
   rank: number;
   primaryRank: number;

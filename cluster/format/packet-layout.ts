@@ -75,6 +75,9 @@ export const PUBLISH_HEAD_BYTES = 8;
 /** The data of a module's message: the module's ID, the length of the payload, the kind and the payload. */
 export const ModuleField = { id: 0, length: 8, kind: 12, payload: 13 } as const;
 
+/** A denied vote: the epoch, a byte for the reason, and padding. */
+export const NACK_BYTES = 16;
+
 /** The names of the types, at their numbers. */
 export const TYPE_NAMES = Object.keys(PacketType) as readonly (keyof typeof PacketType)[];
 
@@ -89,4 +92,18 @@ export function writeUint64(bytes: Buffer, at: number, value: number): void {
   const high = Math.floor(value / TWO_32);
   bytes.writeUInt32BE(high, at);
   bytes.writeUInt32BE(value - high * TWO_32, at + 4);
+}
+
+/** Where logs and CLUSTER INFO do not use the names of `PacketType`. */
+const SHOWN_NAMES: Readonly<Record<string, string>> = {
+  authRequest: 'auth-req',
+  authAck: 'auth-ack',
+  authNack: 'auth-nack',
+  mfStart: 'mfstart',
+  shardPublish: 'publishshard',
+};
+
+export function packetName(type: number): string {
+  const name = TYPE_NAMES[type] ?? 'unknown';
+  return SHOWN_NAMES[name] ?? name;
 }

@@ -5,9 +5,11 @@
  * The header is chosen first, then the type. What the type needs is added up, as doubles that cannot overflow, and must
  * be exactly the packet's length before a field of the data is read.
  */
+
 import { toLatin1 } from '../../protocol/bytes/bytes.js';
 import type { IdSet } from '../node-table.js';
 import {
+  DENIALS,
   type GossipEntry,
   NodeFlag,
   type NodePorts,
@@ -29,6 +31,7 @@ import {
   LIGHT_HEADER_BYTES,
   MAGIC,
   ModuleField,
+  NACK_BYTES,
   PUBLISH_HEAD_BYTES,
   readUint64,
   SLOT_BYTES,
@@ -109,6 +112,12 @@ export class PacketReader {
         return this.readFail(bytes, sender);
       case 'update':
         return this.readUpdate(bytes, sender);
+      case 'authNack': {
+        if (bytes.length !== HEADER_BYTES + NACK_BYTES)
+          return this.refuse('wrong length for its type');
+        const reason = DENIALS[bytes.readUInt8(HEADER_BYTES + 8)] ?? 'unknown';
+        return { type: name, sender, epoch: readUint64(bytes, HEADER_BYTES), reason };
+      }
       default:
         if (bytes.length !== HEADER_BYTES) return this.refuse('wrong length for its type');
         return { type: name, sender };

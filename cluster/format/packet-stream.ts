@@ -1,10 +1,19 @@
 /** Takes the packets of the bus out of a stream of bytes. */
+
 import { copied } from '../../protocol/bytes/byte-views.js';
+import { PacketType } from '../packet.js';
 import { HEADER_BYTES, Header, LIGHT, LIGHT_HEADER_BYTES, MAGIC } from './packet-layout.js';
 
 /** As much as is needed to know the length and the header: up to the type. */
 const START_BYTES = Header.type + 2;
 const NO_BYTES = Buffer.alloc(0);
+/** Only packets with what a client or a module has sent may be longer than `MAX_CONTROL_BYTES`. */
+const WITH_PAYLOAD: readonly number[] = [
+  PacketType.publish,
+  PacketType.shardPublish,
+  PacketType.module,
+];
+const MAX_CONTROL_BYTES = 16 * 1024 * 1024;
 
 export class PacketStream {
   /** The bytes that were received and not taken yet: `bytes` from `at` on, then `more`. */
@@ -35,9 +44,12 @@ export class PacketStream {
     if (this.bytes.length - this.at < START_BYTES) this.join();
     const { at, bytes } = this;
     const length = bytes.readUInt32BE(at + Header.length);
-    const isLight = bytes.readUInt16BE(at + Header.type) >= LIGHT;
+    const type = bytes.readUInt16BE(at + Header.type);
+    const limit = WITH_PAYLOAD.includes(type & ~LIGHT)
+      ? maxBytes
+      : Math.min(maxBytes, MAX_CONTROL_BYTES);
     if (bytes.readUInt32BE(at + Header.magic) !== MAGIC) throw new SyntaxError('This is no packet');
-    if (length < (isLight ? LIGHT_HEADER_BYTES : HEADER_BYTES) || length > maxBytes) {
+    if (length < (type >= LIGHT ? LIGHT_HEADER_BYTES : HEADER_BYTES) || length > limit) {
       throw new SyntaxError(`A packet cannot have ${length} bytes`);
     }
     if (this.size < length) return null;

@@ -1,6 +1,8 @@
 /** Writes packets of the bus. What their receiver can read, the cluster's logic has considered. */
+
 import { ByteViews } from '../../protocol/bytes/byte-views.js';
 import {
+  DENIALS,
   type ModulePacket,
   NodeFlag,
   type NodePorts,
@@ -22,6 +24,7 @@ import {
   LIGHT_HEADER_BYTES,
   MAGIC,
   ModuleField,
+  NACK_BYTES,
   PUBLISH_HEAD_BYTES,
   UPDATE_BYTES,
   VERSION,
@@ -65,6 +68,12 @@ export class PacketWriter {
         return this.writeModule(packet);
       case 'update':
         return this.writeUpdate(packet);
+      case 'authNack': {
+        const bytes = this.begin(packet.type, packet.sender, NACK_BYTES);
+        writeUint64(bytes.fill(0, HEADER_BYTES), HEADER_BYTES, packet.epoch);
+        bytes[HEADER_BYTES + 8] = DENIALS.indexOf(packet.reason);
+        return bytes;
+      }
       case 'fail': {
         const bytes = this.begin(packet.type, packet.sender, ID_BYTES);
         bytes.write(packet.failedId, HEADER_BYTES, 'latin1');

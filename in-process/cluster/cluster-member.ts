@@ -30,6 +30,7 @@ export class ClusterMember<C extends Clock = Clock> extends ValkeyServer<C> {
     cluster.file = {
       load: () => saved,
       save: () => this.onStateChange?.(),
+      lastSave: { isOk: true, atMs: 0 },
       saveAgain: () => {},
       whenSafe: (work) => work(),
     };

@@ -6,7 +6,7 @@
  */
 
 import type net from 'node:net';
-import { Header, LIGHT, TYPE_NAMES } from '../../cluster/format/packet-layout.js';
+import { Header, LIGHT, packetName } from '../../cluster/format/packet-layout.js';
 import { PacketReader } from '../../cluster/format/packet-reader.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
 import type { IdSet } from '../../cluster/node-table.js';
@@ -173,7 +173,9 @@ export class Bus<Link extends BusLink> {
   private drops(link: Link, packet: Buffer): boolean {
     const type = packet.readUInt16BE(Header.type) & ~LIGHT;
     if (this.dropFilter !== type && this.dropFilter !== ANY_TYPE) return false;
-    this.context.log.warning(`A packet of type ${TYPE_NAMES[type]} is ignored, as DEBUG asked for`);
+    this.context.log.warning(
+      `Dropping packet of type ${packetName(type)} that matches debug drop filter`,
+    );
     if (this.closesOnDrop) {
       this.close(link);
       this.user.closed(link);

@@ -3,7 +3,9 @@
  *
  * What it decides about replication, clients and keys is handed on to `ClusterEffects`.
  */
+
 import { Cluster } from '../../cluster/cluster.js';
+import { updateClusterState } from '../../cluster/health.js';
 import type { ClusterHost } from '../../cluster/host.js';
 import type { Link } from '../../cluster/node.js';
 import { NodeFlag, type NodePorts, type Packet } from '../../cluster/packet.js';
@@ -60,7 +62,7 @@ type HostEffects = Pick<
 export class ServerCluster {
   readonly bus: Bus<Link>;
   /** Where the configuration is kept; a test keeps it in memory. */
-  file: Pick<NodesFile, 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
+  file: Pick<NodesFile, 'lastSave' | 'load' | 'save' | 'saveAgain' | 'whenSafe'>;
   /** The modules' files by their names, for a test's cluster, whose files and bus are in memory. Otherwise null. */
   inMemory: Map<string, string> | null = null;
   readonly cleaner: SlotCleaner;
@@ -274,7 +276,10 @@ export class ServerCluster {
     const before = describe();
     // Without an announced address, the next node that connects tells its own.
     if (settings.announceIp !== values.clusterAnnounceIp) myself.ip = values.clusterAnnounceIp;
+    const { requireFullCoverage } = settings;
     Object.assign(settings, settingsOf(values));
+    if (requireFullCoverage !== settings.requireFullCoverage && state.nowMs > 0)
+      updateClusterState(state);
     const clientPorts = this.clientPorts();
     myself.ports = ownPorts(values, clientPorts);
     myself.extensions = ownExtensions(values);

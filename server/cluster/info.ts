@@ -1,20 +1,12 @@
 /** CLUSTER INFO: the state of the cluster, as counts. */
-import { TYPE_NAMES } from '../../cluster/format/packet-layout.js';
+import { packetName } from '../../cluster/format/packet-layout.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { NodeFlag } from '../../cluster/packet.js';
 import type { ServerCluster } from './cluster.js';
 import type { Traffic } from './traffic.js';
 
-/** The names of packet types in CLUSTER INFO, where they are not those of `PacketType`. */
-const PACKET_NAMES: Readonly<Record<string, string>> = {
-  authRequest: 'auth-req',
-  authAck: 'auth-ack',
-  mfStart: 'mfstart',
-  shardPublish: 'publishshard',
-};
-
 /** The lines of CLUSTER INFO, which INFO has too. */
-export function clusterInfo({ bus, now }: ServerCluster): string {
+export function clusterInfo({ bus, file, now }: ServerCluster): string {
   const { currentEpoch, isOk, nodes, myself } = now.state;
   const count = (flag: number, onlyVoters = false) =>
     nodes.list.filter((node) => node.has(flag) && (!onlyVoters || node.isVotingPrimary)).length;
@@ -35,6 +27,8 @@ export function clusterInfo({ bus, now }: ServerCluster): string {
     size: nodes.voters.length,
     current_epoch: currentEpoch,
     my_epoch: myself.epoch,
+    config_save_status: file.lastSave.isOk ? 'ok' : 'err',
+    config_last_save_time: Math.floor(file.lastSave.atMs / 1000),
     ...packetFields(bus.sent, 'sent'),
     ...packetFields(bus.received, 'received'),
     stats_bytes_sent: bus.sent.bytes,
@@ -48,13 +42,16 @@ export function clusterInfo({ bus, now }: ServerCluster): string {
   return `${lines.join('')}total_cluster_links_buffer_limit_exceeded:${bus.closedByLimit}\r
 total_cluster_links_established_inbound:${bus.established.inbound}\r
 total_cluster_links_established_outbound:${bus.established.outbound}\r
+cluster_io_threaded_reads_processed:0\r
+cluster_io_threaded_writes_processed:0\r
+cluster_io_threaded_accepts_processed:0\r
+cluster_io_main_thread_fallbacks:0\r
 `;
 }
 
 function packetFields({ packets }: Traffic, direction: string): Record<string, number> {
   const named = packets.flatMap((count, type) => {
-    const name = TYPE_NAMES[type] ?? '';
-    const field = `stats_messages_${PACKET_NAMES[name] ?? name}_${direction}`;
+    const field = `stats_messages_${packetName(type)}_${direction}`;
     return count === 0 ? [] : [[field, count] as const];
   });
   const all = packets.reduce((sum, count) => sum + count, 0);

@@ -30,6 +30,8 @@ interface Waiting {
 }
 
 export class NodesFile {
+  /** For CLUSTER INFO: whether the last save has succeeded, and the date of the last one that has. */
+  readonly lastSave = { isOk: true, atMs: 0 };
   private readonly context: ServerContext;
   private readonly state: () => SavedState;
   /** Saves have numbers from 1 on. The last that was begun, that was finished, that is waited for, and to be synced. */
@@ -142,7 +144,9 @@ export class NodesFile {
         const isSynced = this.synced > this.finished || isFailing;
         await this.write(Buffer.from(text, 'latin1'), isSynced);
         this.retry.succeeded();
+        Object.assign(this.lastSave, { isOk: true, atMs: this.context.clock.now() });
       } catch (error) {
+        this.lastSave.isOk = false;
         const { cause, message } = error as Error;
         if (!isRetry) this.context.log.warning(message);
         if (hasChanges) {

@@ -1,4 +1,5 @@
 /** How nodes join and leave, whom they believe, and where they send requests. */
+
 import t, { type Test } from 'tap';
 import {
   assignSlots,
@@ -14,7 +15,8 @@ import { markFailed } from '../../cluster/failure-detection.js';
 import { openSlotsText, readOpenSlots } from '../../cluster/format/open-slots.js';
 import { broadcastPong } from '../../cluster/gossip.js';
 import { type ClusterNode, NO_EXTENSIONS } from '../../cluster/node.js';
-import { NodeFlag, type Packet, type Sender } from '../../cluster/packet.js';
+import { DENIALS, NodeFlag, type Packet, type Sender } from '../../cluster/packet.js';
+import { updateRole } from '../../cluster/roles.js';
 import { type RoutedRequest, routeOf } from '../../cluster/routing.js';
 import { receiveClaim } from '../../cluster/slot-claims.js';
 import type { ClusterState } from '../../cluster/state.js';
@@ -457,6 +459,7 @@ function strangePacket(random: Random, ids: readonly string[], id: string): Pack
     { type: 'fail', sender, failedId: oneOf(random, ids) },
     { type: 'authRequest', sender },
     { type: 'authAck', sender },
+    { type: 'authNack', sender, epoch: random.int(60), reason: oneOf(random, DENIALS) },
     { type: 'mfStart', sender },
     {
       type: 'update',
@@ -621,4 +624,110 @@ t.test('a published message is delivered even if its header is stale', async (t)
     receive(receiver, packet);
     t.strictSame(deliveries.args(), [[packet]]);
   }
+});
+
+/** Three primaries, of which the first has a replica, and what that replica sends. */
+function withOneReplica() {
+  const world = new World(1, { primaries: 3, replicas: 1 });
+  world.time.advance(10_000);
+  const [primary, second, third, replica] = world.nodes;
+  const sent: Packet[] = [];
+  replica.onPacket = (packet) => void sent.push(packet);
+  const requests = () => sent.filter(({ type }) => type === 'authRequest');
+  return { world, primary, voters: [second, third], replica, requests };
+}
+
+t.test('a retried election does not replace a primary that the voters reach again', async (t) => {
+  const { primary, replica, requests, voters, world } = withOneReplica();
+  for (const node of [replica, ...voters]) world.cut(primary, node, true);
+  // The votes of the first election never arrive.
+  const received = replica.process.received.bind(replica.process);
+  const failed = () => known(replica, primary).isFailed;
+  replica.process.received = (link, packet) => {
+    if (packet.type !== 'authAck' || packet.sender.currentEpoch > firstEpoch)
+      received(link, packet);
+  };
+  const firstEpoch = replica.state.currentEpoch + 1;
+  while (requests().length === 0) world.time.advance(100);
+  world.bus.heal();
+  world.cut(primary, replica, true);
+  world.time.advance(TIMEOUT_MS * 8);
+  t.ok(failed());
+  t.strictSame(new Set(requests().map(({ sender }) => sender.forceAck)), new Set([true, false]));
+  t.ok(primary.state.myself.isPrimary);
+  t.ok(replica.state.myself.isReplica);
+});
+
+t.test('an election that has lost its majority begins again without expiring', async (t) => {
+  const { primary, replica, requests, voters, world } = withOneReplica();
+  // As after a vote for another shard's replica, of which this one has not heard.
+  voters[0].state.lastVoteEpoch = replica.state.currentEpoch + 1;
+  world.toggle(primary);
+  while (requests().length === 0) world.time.advance(100);
+  world.time.advance(1000);
+  t.ok(replica.state.myself.isPrimary);
+  t.equal(new Set(requests().map(({ sender }) => sender.currentEpoch)).size, 2);
+});
+
+t.test('a lost ping is sent again, although the other node keeps pinging', async (t) => {
+  const { primary, voters, world } = withOneReplica();
+  const other = known(primary, voters[0]);
+  const { outbound } = other.contact;
+  const send = primary.process.send.bind(primary.process);
+  primary.process.send = (link, packet) => link === outbound || send(link, packet);
+  const stop = world.time.nowMs + TIMEOUT_MS * 3;
+  while (world.time.nowMs < stop) {
+    change(voters[0], broadcastPong);
+    world.time.advance(100);
+  }
+  t.not(other.contact.outbound, outbound);
+  t.ok(world.time.nowMs - other.contact.pongReceivedAtMs < TIMEOUT_MS);
+});
+
+t.test('a stale claim closes no cycle of replicas', async (t) => {
+  const world = new World(1, { primaries: 1, replicas: 2 });
+  world.time.advance(3000);
+  const [observer, one, other] = world.nodes;
+  for (const [node, primary] of [
+    [one, other],
+    [other, one],
+  ]) {
+    const sender = { ...node.state.sender(), primaryId: primary.state.myself.id };
+    updateRole(observer.state, known(observer, node), sender, 0);
+  }
+  t.equal(known(observer, one).primary, known(observer, other));
+  t.equal(known(observer, other).primary, observer.state.myself);
+});
+
+t.test(
+  'a slot that is granted to one node is not lost to the older claim of another',
+  async (t) => {
+    const world = new World(1, { primaries: 3, replicas: 0 });
+    world.time.advance(3000);
+    const [stranger, target, source] = world.nodes;
+    const { slots, myself } = source.state;
+    const slot = SLOT_COUNT - 1;
+    slots.granted.set(slot, known(source, target));
+    const ownerAfterClaimOf = (node: ModelNode) => {
+      const claimant = known(source, node);
+      const claimed = Uint8Array.from(claimant.slots);
+      claimed[slot >> 3] |= 0x80;
+      receiveClaim(source.state, { claimant, epoch: claimant.configEpoch, slots: claimed });
+      return slots.ownerOf(slot)?.id;
+    };
+    t.equal(ownerAfterClaimOf(stranger), myself.id);
+    t.equal(ownerAfterClaimOf(target), target.state.myself.id);
+  },
+);
+
+t.test('a node that nodes.conf has left without a role gets it from its own packet', async (t) => {
+  const { primary, replica, voters } = withOneReplica();
+  const node = known(voters[0], replica);
+  node.setFlag(NodeFlag.replica, false);
+  voters[0].state.slots.assign(0, node);
+  updateRole(voters[0].state, node, replica.state.sender(), 0);
+  t.strictSame(
+    [node.isReplica, node.slotCount, node.primary.id],
+    [true, 0, primary.state.myself.id],
+  );
 });

@@ -7,7 +7,7 @@ import { PacketStream } from '../../cluster/format/packet-stream.js';
 import { PacketWriter } from '../../cluster/format/packet-writer.js';
 import { NO_EXTENSIONS } from '../../cluster/node.js';
 import { IdSet } from '../../cluster/node-table.js';
-import { NodeFlag, type Packet } from '../../cluster/packet.js';
+import { NodeFlag, type Packet, PacketType } from '../../cluster/packet.js';
 import type { Random } from '../../runtime/random.js';
 import { RECORDED, RECORDED_PACKETS, type RecordedPacket } from '../helpers/cluster-fixtures.js';
 import { damaged } from '../helpers/damage.js';
@@ -206,6 +206,33 @@ t.test('The stream refuses what is no packet, and what is too long', async (t) =
   t.equal(refused((start) => start.writeUInt32BE(10_000, 4))(), null);
 });
 
+t.test("Only a packet with a client's or a module's message may exceed 16 MB", async (t) => {
+  const accepted = Object.entries(PacketType).filter(([, type]) => {
+    const start = Buffer.from(RECORDED_PACKETS[0].bytes.subarray(0, 14));
+    start.writeUInt32BE(17_000_000, 4);
+    start.writeUInt16BE(type, 12);
+    const stream = new PacketStream();
+    stream.add(start);
+    try {
+      return stream.next(1e9) === null;
+    } catch {
+      return false;
+    }
+  });
+  t.strictSame(
+    accepted.map(([name]) => name),
+    ['publish', 'module', 'shardPublish'],
+  );
+});
+
+t.test('A denied vote reads as it was written', async (t) => {
+  const { sender } = readRecorded(recordedOf('a', 0)[0]);
+  const packet = { type: 'authNack', sender, epoch: 2 ** 40, reason: 'primary-up' } as const;
+  const bytes = writer.write(packet);
+  t.equal(bytes.toString('hex', 2256), '00000100000000000600000000000000');
+  t.strictSame(reader.read(bytes), packet);
+});
+
 /** Changes a packet at random. Most results have a right start, so that they get further than the first checks. */
 function change(random: Random, original: Buffer): Buffer {
   let bytes = damaged(random, original);
@@ -282,12 +309,4 @@ t.test('the priority of a replica is extension 9, of 16 bytes', async (t) => {
   const bytes = Buffer.concat(writeExtensions(extensions));
   t.equal(bytes.toString('hex'), '00000010000900000102030400000000');
   t.strictSame(readExtensions(bytes, 0, 1), extensions);
-});
-
-t.test('the denied vote of Valkey 9.2, type 11, is passed over without a warning', async (t) => {
-  const vote = RECORDED_PACKETS.find(({ type }) => type === 6);
-  const denial = Buffer.concat([vote.bytes, Buffer.alloc(16, 1)]);
-  denial.writeUInt32BE(denial.length, 4);
-  denial.writeUInt16BE(11, 12);
-  t.strictSame([reader.read(denial), reader.refusal, reader.hasInvalidId], [null, '', false]);
 });
