@@ -1,22 +1,13 @@
 /**
- * Reads an RDB file into a loader: a plain one, or one that Valkey 9.2 has compressed as a whole.
- *
- * A compressed file begins with an envelope of seven bytes: `VCS`, the version 1, the codec, 0, and 1 for RDB. One frame
- * of that codec follows, of which only a block and the codec's window are in memory. An AOF may go on behind it.
+ * Reads an RDB file into a loader: a plain one, or one that is compressed as a whole. Of that, only a block and the codec's window
+ * are in memory. An AOF may go on behind it.
  */
-import { FrameError, type FrameReader } from './compressed/frame.js';
-import { readLz4Frame } from './compressed/lz4.js';
-import { readZstdFrame } from './compressed/zstd.js';
+import { CODECS, ENVELOPE_BYTES, ENVELOPE_MAGIC } from './compressed/envelope.js';
+import { FrameError } from './compressed/frame.js';
 import type { DiskFile } from './disk.js';
 import { RdbFailure, type RdbLoader } from './rdb-load.js';
 
-const ENVELOPE_MAGIC = 'VCS';
-const ENVELOPE_BYTES = 7;
-/** By the rest of the envelope, in hexadecimal digits. */
-const CODECS: ReadonlyMap<string, readonly [name: string, read: FrameReader]> = new Map([
-  ['01010001', ['LZ4', readLz4Frame]],
-  ['01020001', ['Zstd', readZstdFrame]],
-]);
+const CORRUPT = 'Corrupt streaming-compressed RDB input';
 const NOTHING = new Uint8Array(0);
 
 export class RdbFile {
@@ -45,12 +36,14 @@ export class RdbFile {
       this.decoded = envelope.subarray(0, count);
       return;
     }
-    const codec = CODECS.get(envelope.toString('hex', ENVELOPE_MAGIC.length, count));
+    const codec = CODECS.values().find(
+      (one) => one.envelope === envelope.toString('latin1', 0, count),
+    );
     if (codec === undefined) {
       throw new RdbFailure('Invalid or unsupported RDB stream envelope', { isIncompatible: true });
     }
-    this.codec = codec[0];
-    this.frame = codec[1]((bytes) => this.readExactly(bytes), verifies);
+    this.codec = codec.name;
+    this.frame = codec.read((bytes) => this.readExactly(bytes), verifies);
   }
 
   /** Gives the loader up to `maxBytes` more of the RDB, or none while it makes room for keys. @throws {RdbFailure} */
@@ -63,13 +56,23 @@ export class RdbFile {
     }
   }
 
+  /** The first `count` bytes of the RDB, or all if it is shorter. Use it instead of `feed`. @throws {RdbFailure} */
+  head(count: number): Buffer {
+    const bytes = Buffer.alloc(count);
+    return bytes.subarray(0, this.fill(bytes));
+  }
+
+  private fill(into: Uint8Array): number {
+    const count = this.decode(into);
+    return this.frame === null ? count + this.read(into.subarray(count)) : count;
+  }
+
   private feedOnce(loader: RdbLoader, maxBytes: number): void {
     const room = loader.room();
     const into = room.subarray(0, Math.min(room.length, maxBytes));
     // The size of the file says nothing of that of its contents.
     if (this.frame !== null) loader.bytesLeft = Infinity;
-    let count = this.decode(into);
-    if (this.frame === null) count += this.read(into.subarray(count));
+    const count = this.fill(into);
     if (count === 0) loader.finish();
     else loader.take(count);
     if (!loader.isDone) return;
@@ -87,7 +90,7 @@ export class RdbFile {
   private readExactly(count: number): Buffer {
     const bytes = Buffer.allocUnsafe(count);
     if (this.read(bytes) === count) return bytes;
-    throw new RdbFailure(`Unexpected EOF reading the ${this.codec} frame of the RDB file`, {
+    throw new RdbFailure(`${CORRUPT}: unexpected EOF reading the ${this.codec} frame`, {
       isTruncated: true,
     });
   }
@@ -115,7 +118,7 @@ export class RdbFile {
     } catch (error) {
       if (!(error instanceof FrameError)) throw error;
       throw new RdbFailure(
-        `Cannot read the ${this.codec} frame of the RDB file before offset ${this.offset}: ${error.message}`,
+        `${CORRUPT}: cannot read the ${this.codec} frame before offset ${this.offset}: ${error.message}`,
       );
     }
   }

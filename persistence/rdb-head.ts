@@ -1,7 +1,10 @@
 /** Reads the start of an RDB file without loading it. */
-import { type Disk, readHead, unlessMissing } from './disk.js';
+
+import { type Disk, type DiskFile, unlessMissing, withFile } from './disk.js';
 import { HEAD_BYTES, Opcode } from './rdb/opcodes.js';
 import { RdbReader } from './rdb/reader.js';
+import { RdbFile } from './rdb-file.js';
+import { RdbFailure } from './rdb-load.js';
 
 /** The auxiliary fields that matter here are within so many bytes of an RDB file's start. */
 const RDB_HEAD_BYTES = 4096;
@@ -15,7 +18,7 @@ export interface DumpHead {
 
 /** Null if the file is missing. @throws {Error} The disk's error. */
 export function headOf(disk: Disk, path: string): DumpHead | null {
-  const bytes = unlessMissing(() => readHead(disk, path, RDB_HEAD_BYTES));
+  const bytes = unlessMissing(() => withFile(disk, path, 'r', headIn));
   if (bytes === null) return null;
   const reader = new RdbReader();
   reader.point(bytes, HEAD_BYTES, bytes.length);
@@ -30,4 +33,14 @@ export function headOf(disk: Disk, path: string): DumpHead | null {
     savedAtSeconds: Number(fields.get('ctime') ?? 0),
     position: id === undefined ? null : { id, offset: Number(fields.get('repl-offset')) },
   };
+}
+
+/** Empty if a compressed file is damaged, which loading reports. */
+function headIn(file: DiskFile): Buffer {
+  try {
+    return new RdbFile(file, false).head(RDB_HEAD_BYTES);
+  } catch (error) {
+    if (error instanceof RdbFailure) return Buffer.alloc(0);
+    throw error;
+  }
 }

@@ -30,6 +30,7 @@ import { copied } from '../protocol/bytes/byte-views.js';
 import { SLOT_COUNT } from '../protocol/slots.js';
 import { invariant } from '../runtime/invariant.js';
 import { BlockSet } from './block-set.js';
+import { CODECS, fileWriter } from './compressed/envelope.js';
 import { Crc64 } from './rdb/crc64.js';
 import { RdbWriter } from './rdb/writer.js';
 import { type FileMetadata, RdbEncoder, type SnapshotEncoder } from './rdb-encoder.js';
@@ -55,6 +56,8 @@ export interface SnapshotParts {
   readonly facts: FileMetadata;
   /** Whether the file ends with its checksum rather than with zeros. */
   readonly checksum: boolean;
+  /** Whether it may be compressed as a whole, as `rdbcompression` says. Not every replica can read that. */
+  readonly isFile?: boolean;
   /** Makes an encoder for a format other than RDB. Such files have no checksum. */
   readonly encoder?: (keyspace: Keyspace, out: RdbWriter) => SnapshotEncoder;
   /** `rdb-key-save-delay`: a pause after each key in µs, so that tests can have slow snapshots. */
@@ -133,6 +136,8 @@ export class Snapshot implements SnapshotGuard {
   private readonly keyDelayUsec: () => number;
   private readonly slots: SlotSet | null;
   private readonly crc: Crc64 | null;
+  /** Set if the file is compressed as a whole. Its frame then has the checksum, and its strings are plain. */
+  private readonly compress: ReturnType<typeof fileWriter> | null;
   private readonly encoder: SnapshotEncoder;
   private readonly isRdb: boolean;
   private readonly out: RdbWriter;
@@ -169,8 +174,11 @@ export class Snapshot implements SnapshotGuard {
     this.slots = parts.slots ?? null;
     this.isInBackground = isInBackground;
     this.isRdb = parts.encoder === undefined;
-    this.crc = checksum && this.isRdb ? new Crc64() : null;
-    const compressor = compressorOf(keyspace);
+    const codec =
+      parts.isFile && this.isRdb ? CODECS.get(keyspace.settings.rdbcompression) : undefined;
+    this.compress = codec ? fileWriter(codec, checksum) : null;
+    this.crc = checksum && this.isRdb && !codec ? new Crc64() : null;
+    const compressor = codec ? null : compressorOf(keyspace);
     const { padsBackLengths } = facts.contents;
     this.out = new RdbWriter(compressor, padsBackLengths);
     this.encoder =
@@ -471,7 +479,7 @@ export class Snapshot implements SnapshotGuard {
   private writeChecksum(): void {
     const footer = new Uint8Array(CHECKSUM_BYTES);
     this.crc?.writeTo(footer, 0);
-    this.sink.write(footer);
+    this.sink.write(this.compress?.(footer, true) ?? footer);
   }
 
   /** Gives what was written to the sink, or to the overflow if it must wait. */
@@ -486,7 +494,7 @@ export class Snapshot implements SnapshotGuard {
   private deliver(bytes: Uint8Array): void {
     if (this.failure !== null) throw this.failure.error;
     this.crc?.update(bytes);
-    this.sink.write(bytes);
+    this.sink.write(this.compress?.(bytes, false) ?? bytes);
   }
 
   private emptyChunk(): Uint8Array {

@@ -1,4 +1,4 @@
-/** What the readers of compressed frames share. */
+/** What the readers and writers of compressed frames share. */
 
 /** The frame is not valid, or has a feature that cannot be read. */
 export class FrameError extends Error {}
@@ -19,3 +19,6 @@ export type FrameReader = (input: FrameInput, verifies: boolean) => Generator<Ui
 export function check(holds: boolean, fault: string): void {
   if (!holds) throw new FrameError(fault);
 }
+
+/** Takes the next contents of a frame, and returns its next bytes. */
+export type FrameWriter = (bytes: Uint8Array, isLast: boolean) => Uint8Array[];

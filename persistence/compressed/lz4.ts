@@ -1,10 +1,10 @@
 /**
- * Reads an LZ4 frame. `lz4js` decodes the blocks; its own reader of frames does not stream, and gets linked blocks wrong.
+ * Reads and writes an LZ4 frame. `lz4js` does the blocks; its own reader of frames does not stream, and gets linked blocks wrong.
  *
  * Source: Collet, "LZ4 Frame Format Description", version 1.6.
  */
 import lz4 from 'lz4js';
-import { check, type FrameInput } from './frame.js';
+import { check, type FrameInput, type FrameWriter } from './frame.js';
 import { Xxh32 } from './xxhash.js';
 
 const MAGIC = 0x184d2204;
@@ -13,6 +13,7 @@ const Flag = {
   contentChecksum: 0x04,
   contentSize: 0x08,
   blockChecksums: 0x10,
+  independentBlocks: 0x20,
 } as const;
 /** The bits of the version, which must be 1, and a reserved one. */
 const VERSION_MASK = 0xc2;
@@ -71,4 +72,39 @@ export function* readLz4Frame(
   if (hash !== null)
     check(checksum.readUInt32LE() === hash.checksum, 'wrong checksum of its contents');
   return hash !== null;
+}
+
+/** The code for blocks of up to 64 KiB. */
+const SMALLEST_BLOCKS = 0x40;
+/** `lz4js` lets a match begin closer to the end of a block than the reference decoder accepts in a block of the full size. */
+const WRITTEN_BLOCK_BYTES = WINDOW_BYTES - 64;
+const HASH_SLOTS = 1 << 16;
+
+function word(value: number): Uint8Array {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32LE(value);
+  return bytes;
+}
+
+export function lz4Writer(hasChecksum: boolean): FrameWriter {
+  const checksums = hasChecksum ? Flag.contentChecksum | Flag.blockChecksums : 0;
+  const descriptor = Uint8Array.of(VERSION | Flag.independentBlocks | checksums, SMALLEST_BLOCKS);
+  const header = [word(MAGIC), descriptor, Uint8Array.of(checksumOf(descriptor) >>> 8)];
+  const hash = hasChecksum ? new Xxh32() : null;
+  const table = new Uint32Array(HASH_SLOTS);
+  return (bytes, isLast) => {
+    const pieces = header.splice(0);
+    for (let at = 0; at < bytes.length; at += WRITTEN_BLOCK_BYTES) {
+      const plain = bytes.subarray(at, at + WRITTEN_BLOCK_BYTES);
+      const packed = new Uint8Array(lz4.compressBound(plain.length));
+      const length = lz4.compressBlock(plain, packed, 0, plain.length, table.fill(0));
+      const isStored = length === 0 || length >= plain.length;
+      const block = isStored ? plain : packed.subarray(0, length);
+      pieces.push(word(block.length + (isStored ? IS_STORED : 0)), block);
+      if (hash !== null) pieces.push(word(checksumOf(block)));
+    }
+    hash?.update(bytes);
+    if (isLast) pieces.push(word(0), ...(hash === null ? [] : [word(hash.checksum)]));
+    return pieces;
+  };
 }

@@ -8,6 +8,15 @@ declare module 'lz4js' {
       length: number,
       at: number,
     ): number;
+    /** Encodes `source[start, start + length)` to the start of `target`. Returns the length; 0 if it has found no match. */
+    compressBlock(
+      source: Uint8Array,
+      target: Uint8Array,
+      start: number,
+      length: number,
+      table: Uint32Array,
+    ): number;
+    compressBound(length: number): number;
   };
   export default lz4;
 }

@@ -455,6 +455,7 @@ export class AofRewrite implements SnapshotJob {
       keyspace,
       sink,
       facts: this.rdbSave.facts(true),
+      isFile: true,
       checksum: config.values.rdbchecksum,
       keyDelayUsec: () => Math.max(0, config.values.rdbKeySaveDelay),
     };

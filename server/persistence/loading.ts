@@ -19,6 +19,7 @@ import { fileErrorText, pathOf, systemErrorText } from '../../runtime/strerror.j
 import { traceOf } from '../../runtime/thrown.js';
 import { VERSION } from '../../runtime/version.js';
 import type { Client } from '../clients/state/client.js';
+import { persists } from '../config/config.js';
 import { filePath } from '../config/file-path.js';
 import type { ServerContext } from '../context/context.js';
 import type { LoadMode } from '../context/dataset-gate.js';
@@ -204,7 +205,11 @@ export class Loading {
   /** Lets the event loop run between two slices. @throws {LoadFailure} When the load was cancelled meanwhile. */
   async pause(generation: number, ms: number): Promise<void> {
     await (ms >= 1 ? sleep(this.context.clock, ms) : loopIterations(1));
-    if (generation !== this.generation) throw new LoadFailure(false);
+    if (generation !== this.generation) {
+      if (this.context.isReplica)
+        this.context.log.notice('Sync was cancelled while loading the DB');
+      throw new LoadFailure(false);
+    }
     this.beginSlice();
   }
 
@@ -248,7 +253,7 @@ export class Loading {
       while (!loader.isDone) source.feed(loader);
       this.summarize(loader, source);
     } catch (error) {
-      throw this.failure(error);
+      throw this.failure(error, persists(this.context.config.values));
     } finally {
       file.close();
       this.end();
@@ -433,7 +438,9 @@ export class Loading {
     if (source?.codec) {
       const unverified = this.verifiesChecksums ? 'it has no checksum' : 'no checksum is verified';
       const checksum = source.isVerified ? 'its checksum is right' : unverified;
-      this.context.log.notice(`The RDB file is compressed with ${source.codec}; ${checksum}.`);
+      this.context.log.notice(
+        `Logical RDB CRC64 skipped for streaming-compressed input. The file is compressed with ${source.codec}; ${checksum}.`,
+      );
     }
     const { keysLoaded, keysExpired, emptyKeys, expiredHashes } = loader;
     const empty = emptyKeys > 0 ? `, empty keys skipped: ${emptyKeys}` : '';

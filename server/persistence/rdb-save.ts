@@ -404,6 +404,7 @@ export class RdbSave implements SnapshotJob {
       keyspace,
       sink,
       facts: { ...this.facts(false, isForReplicas), contents },
+      isFile: !isForReplicas,
       checksum: config.values.rdbchecksum && !contents.skipsChecksum,
       keyDelayUsec: () => Math.max(0, config.values.rdbKeySaveDelay),
     };

@@ -5,6 +5,7 @@
  * replica/primary-stream.ts.
  */
 
+import { CODECS } from '../../persistence/compressed/envelope.js';
 import type { RdbContents } from '../../persistence/rdb-encoder.js';
 import { ownText } from '../../protocol/bytes/byte-views.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
@@ -344,6 +345,8 @@ export class Replication implements ReplicasHost {
   }
 
   claimRdbFile(): boolean {
+    // Replicas get a plain RDB, which should not replace a compressed file.
+    if (CODECS.has(this.context.config.values.rdbcompression)) return false;
     const obstacle = this.parts.rdbSave.ownership.obstacle();
     if (obstacle !== undefined) this.context.log.warning(`The full sync is diskless. ${obstacle}`);
     return obstacle === undefined;

@@ -1,7 +1,7 @@
 /** Files and payloads as Valkey 9.2 writes them. The `lz4` and `zstd` programs make the compressed ones. */
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { readZstdFrame } from '../../persistence/compressed/zstd.js';
@@ -13,8 +13,11 @@ import { peek } from '../helpers/contents.js';
 import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
 import { temporaryFolder } from '../helpers/program.js';
 import { fileOf, savedBytes } from '../helpers/rdb.js';
-import { recordLog } from '../helpers/replicas.js';
+import { needVersion } from '../helpers/reference.js';
+import { advanceUntil, follow, recordLog, startBeside, startPrimary } from '../helpers/replicas.js';
+import { seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
+import { untilReply } from '../helpers/until.js';
 
 const hex = (digits: string) => Buffer.from(digits, 'hex');
 /** Path `a` with the field `f` and the value `v`. */
@@ -131,6 +134,70 @@ for (const { program, codec, usual, others } of PROGRAMS) {
     return Buffer.concat([hex(`56435301${codec}0001`), frame]);
   };
 
+  t.test(`${program}: the program reads what the server writes`, options, async (t) => {
+    const random = seeded(t);
+    const { call, load, server } = await startLoader(t, { rdbcompression: program });
+    const { dir } = server.engine.context.config.values;
+    for (let round = 0; round < 12; round++) {
+      // Noise, runs and repeated words, of lengths around the ends of blocks.
+      const length = [0, 65_400, 131_000, 900_000][round % 4] + random.int(200);
+      const word = Buffer.from(
+        random.hex(2 * (1 + random.int([3, 50, length + 1][round % 3]))),
+        'hex',
+      );
+      await call('SET', `k${round % 5}`, Buffer.alloc(length, word));
+      await call('SAVE');
+      const [file, digest] = [readFileSync(join(dir, 'dump.rdb')), await call('DEBUG', 'DIGEST')];
+      t.equal(file.toString('hex', 0, 7), `56435301${codec}0001`);
+      const plain = execFileSync(program, ['-dc'], { input: file.subarray(7), maxBuffer: 2 ** 26 });
+      for (const one of [plain, file]) {
+        t.equal(load(one), null);
+        t.equal(await call('DEBUG', 'DIGEST'), digest);
+      }
+    }
+  });
+
+  t.test(`${program}: background saves, AOF bases and replicas have all the data`, async (t) => {
+    const dir = temporaryFolder(t);
+    const config = { ...DEBUG, dir, rdbcompression: program, 'repl-diskless-sync': 'no' };
+    const primary = await startPrimary(t, config, { replays: false });
+    await primary.call('DEBUG', 'POPULATE', 20_000);
+    const digest = await primary.call('DEBUG', 'DIGEST');
+    await primary.call('BGSAVE');
+    await advanceUntil(primary, /rdb_bgsave_in_progress:0/);
+    await primary.call('CONFIG', 'SET', 'appendonly', 'yes');
+    await advanceUntil(primary, /aof_rewrites:1.*aof_base_size:[1-9]/s);
+    const replica = await startBeside(t, primary, DEBUG);
+    await follow(replica, primary);
+    await advanceUntil(replica, /master_link_status:up/);
+    t.equal(await replica.call('DEBUG', 'DIGEST'), digest);
+    for (const path of globSync(join(dir, '**/*.rdb')))
+      t.equal(readFileSync(path, 'latin1').slice(0, 3), 'VCS', path);
+    for (const reload of [['LOADAOF'], ['RELOAD', 'NOSAVE']]) {
+      await primary.call('DEBUG', ...reload);
+      t.equal(await primary.call('DEBUG', 'DIGEST'), digest);
+    }
+  });
+
+  t.test(`${program}: Valkey 9.2 and this server read each other's files`, async (t) => {
+    const settings = ['--rdbcompression', program];
+    const real = await needVersion(t, 'valkey@9.2', settings);
+    if (real === null) return;
+    const { call, server } = await startLoader(t, { rdbcompression: program });
+    const theirs = join(real.directory, 'dump.rdb');
+    const digestOfReal = async (...requests) =>
+      `${(await real.wire.pipeline([...requests, ['DEBUG', 'DIGEST']])).at(-1)}`.slice(1, -2);
+    const digest = await digestOfReal(['DEBUG', 'POPULATE', '30000'], ['SAVE']);
+    const ours = join(server.engine.context.config.values.dir, 'dump.rdb');
+    copyFileSync(theirs, ours);
+    await call('DEBUG', 'RELOAD', 'NOSAVE');
+    t.equal(await call('DEBUG', 'DIGEST'), digest);
+    await call('SET', 'more', 'x'.repeat(300_000));
+    await call('SAVE');
+    copyFileSync(ours, theirs);
+    t.equal(await digestOfReal(['DEBUG', 'RELOAD', 'NOSAVE']), await call('DEBUG', 'DIGEST'));
+  });
+
   t.test(`${program}: frames of all forms load`, options, async (t) => {
     const { rdb, digest } = await sample(t);
     const { call, load } = await startLoader(t);
@@ -226,3 +293,16 @@ t.test(
     t.equal(decodedBytes, 511 * 128 * 1024);
   },
 );
+
+t.test('a primary with repl-compression sends this server a plain stream', async (t) => {
+  const settings = ['--repl-compression', 'zstd', '--rdbcompression', 'lz4'];
+  const real = await needVersion(t, 'valkey@9.2', [...settings, '--repl-diskless-sync', 'no']);
+  if (real === null) return;
+  await real.wire.send(['SET', 'before', '1']);
+  const config = { replicaof: `127.0.0.1 ${real.port}`, 'repl-compression': 'zstd' };
+  const { call } = await startServer(t, { config, clock: 'system', replays: false });
+  await untilReply(() => call('GET', 'before').catch(String), /^1/);
+  await real.wire.send(['SET', 'after', '2']);
+  await untilReply(() => call('GET', 'after'), /^2/);
+  t.match(`${await real.wire.send(['INFO', 'stats'])}`, 'sync_full:1');
+});

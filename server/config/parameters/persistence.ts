@@ -5,14 +5,10 @@ import { savePoints } from './composite.js';
 import { INT_MAX, INT_MIN, LONG_MAX } from './parameter.js';
 import { bool, integer, memory, oneOf, text } from './types.js';
 
-const LZF_INSTEAD = 'files are written with LZF, as for yes';
-
 export const persistence = {
   'key-load-delay': integer(INT_MIN, INT_MAX, 0, { hidden: true }),
   'loading-process-events-interval-bytes': integer(1024, INT_MAX, 2_097_152, { hidden: true }),
-  rdbcompression: oneOf(['no', 'yes', 'lzf', 'lz4', 'zstd'], 'yes', {
-    substitutes: { lz4: LZF_INSTEAD, zstd: LZF_INSTEAD },
-  }),
+  rdbcompression: oneOf(['no', 'yes', 'lzf', 'lz4', 'zstd'], 'yes'),
   'rdb-version-check': oneOf(['strict', 'relaxed'], 'strict'),
   save: savePoints('3600 1 300 100 60 10000'),
   dbfilename: text('dump.rdb', { protected: true }, fileName('dbfilename')),
