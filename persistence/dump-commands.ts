@@ -17,7 +17,7 @@ import {
   INVALID_TTL,
 } from '../protocol/refusals/keys.js';
 import { lackedType } from '../protocol/refusals/redis.js';
-import { integer, key, keyArg, text, word } from '../protocol/spec.js';
+import { integer, key, keyArg, oneOf, text, word } from '../protocol/spec.js';
 import { wordsAfter } from '../protocol/words.js';
 import { corruptionOf } from './rdb/corruption.js';
 import { Crc64 } from './rdb/crc64.js';
@@ -36,6 +36,15 @@ import type { KeyMetadata } from './values/format.js';
 import { compressorOf, formatOf, readerFor } from './values/formats.js';
 import { LACKED_TYPES } from './values/redis.js';
 import { packAsValkey } from './values/sorted-set.js';
+
+const EVICTION = oneOf(
+  'eviction',
+  [
+    integer('seconds', { token: 'IDLETIME', since: '5.0.0' }),
+    integer('frequency', { token: 'FREQ', since: '5.0.0' }),
+  ],
+  { optional: true },
+);
 
 const dump = command(
   {
@@ -82,8 +91,7 @@ const restore = command(
       text('serialized-value'),
       word('REPLACE', { since: '3.0.0', optional: true }),
       word('ABSTTL', { since: '5.0.0', optional: true }),
-      integer('seconds', { token: 'IDLETIME', since: '5.0.0', optional: true }),
-      integer('frequency', { token: 'FREQ', since: '5.0.0', optional: true }),
+      EVICTION,
     ],
     complexity: 'O(N) for a payload of N bytes; O(N log N) for a sorted set.',
     summary: 'Creates a key from a DUMP payload.',
@@ -106,8 +114,7 @@ const restoreAsking = command(
       text('serialized-value'),
       word('REPLACE', { since: '3.0.0', optional: true }),
       word('ABSTTL', { since: '5.0.0', optional: true }),
-      integer('seconds', { token: 'IDLETIME', since: '5.0.0', optional: true }),
-      integer('frequency', { token: 'FREQ', since: '5.0.0', optional: true }),
+      EVICTION,
     ],
     complexity: 'O(N) for a payload of N bytes; O(N log N) for a sorted set.',
     internal: true,

@@ -49,6 +49,7 @@ export class RdbFailure extends Error {
   }
 }
 
+const JOB_NAME_BYTES = 40;
 const FIELDS_PER_REPORT = 1024;
 const MAX_VIEWED_BYTES = 32 * 1024 * 1024;
 
@@ -422,6 +423,7 @@ export class RdbLoader {
       ranges.push([reader.length(), reader.length()]);
     }
     if (name === null || reader.failed) return;
+    if (name.length !== JOB_NAME_BYTES) throw this.damaged('Invalid slot import job name length');
     this.options.listener.importedSlots?.({ name: toLatin1(name, 0, name.length), ranges });
   }
 

@@ -21,7 +21,14 @@ const SWITCHES = [
   '--tls',
   '--version',
 ] as const;
-export const TLS_VALUES = ['--cacert', '--cacertdir', '--cert', '--key', '--sni'] as const;
+export const TLS_VALUES = [
+  '--cacert',
+  '--cacertdir',
+  '--cert',
+  '--key',
+  '--sni',
+  '--tls-groups',
+] as const;
 const WITH_VALUE = [
   '-a',
   '-d',

@@ -57,6 +57,9 @@ export function versionNumber(version: string): number {
 /** The first Valkey without the bugs that docs/valkey-faults.md lists as fixed. */
 export const FIXED_VERSION = versionNumber('9.1.3');
 
+/** The first Valkey that keeps large sorted sets in a B+ tree, and has the other changes of `Emulation.isValkey92`. */
+export const VALKEY_9_2 = versionNumber('9.2.0');
+
 /** The first version of a product that has a feature; null if none has it. */
 export function firstVersion(feature: Versioned, product: 'valkey' | 'redis'): string | null {
   const { redisSince, since, actualSince = since } = feature;
@@ -65,6 +68,3 @@ export function firstVersion(feature: Versioned, product: 'valkey' | 'redis'): s
   const isShared = versionNumber(actualSince) <= versionNumber(FORK);
   return product === 'valkey' || isShared ? actualSince : null;
 }
-
-/** The first Valkey that keeps large sorted sets in a B+ tree. */
-export const BTREE_VERSION = versionNumber('9.2.0');

@@ -1,17 +1,12 @@
 /** Versions: of the Valkey release that this server is compatible with, and of this package. */
 
-export const VERSION = '9.1.2';
-
-/**
- * The version that a replica announces to its primary, which then sends it all that this version has, such as RDB 81.
- */
-export const REPLICATION_VERSION = '9.2.0';
+export const VERSION = '9.2.2';
 
 /** The commit that INFO and `--version` report, 8 digits. */
 export const COMMIT = '00000000';
 
 /** The build ID that INFO and `--version` report, 16 hexadecimal digits. */
-export const BUILD = '7661656b65790901';
+export const BUILD = '7661656b65790902';
 
 /** The name of the memory allocator in INFO and `--version`. */
 export const ALLOCATOR = 'arena';

@@ -12,7 +12,6 @@ import type { ReplyWriter } from '../protocol/reply.js';
 import { versionNumber } from '../protocol/versions.js';
 import { loopIterations } from '../runtime/event-loop.js';
 import type { Crash } from '../runtime/failures.js';
-import { VERSION } from '../runtime/version.js';
 import { Acl } from './acl/acl.js';
 import { Tracking } from './client-tracking/tracking.js';
 import { Accounts } from './clients/accounts.js';
@@ -107,8 +106,8 @@ export class ServerCall extends ClientCall {
   override get originVersion(): number {
     if (!this.mustObey) return super.originVersion;
     const { context, loading } = this.server;
-    // An AOF with our version may be from valkey-ts 1.0.0, which appended requests that it had run with the fixes.
-    const mayBeOwn = context.dataset.isLoading && loading.valkeyVersion === versionNumber(VERSION);
+    // valkey-ts 1.0.0 wrote that version too, and appended requests that it had run with the fixes.
+    const mayBeOwn = context.dataset.isLoading && loading.valkeyVersion === versionNumber('9.1.2');
     return mayBeOwn ? super.originVersion : loading.valkeyVersion;
   }
 

@@ -183,6 +183,7 @@ async function connectSecurely(
     servername: [name, 'host' in target && target.host].find(
       (one): one is string => !!one && !isIP(one),
     ),
+    ecdhCurve: flags['--tls-groups'],
     rejectUnauthorized: !flags['--insecure'],
     // valkey-cli never checks the host name. That is safe only with a private CA.
     ...((file || directory) && {

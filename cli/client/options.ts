@@ -37,7 +37,8 @@ standard input, or shows a prompt. See docs/cli.md.
   --eval file          run a Lua script; the arguments are: key ... , argument ...
   --pipe               send standard input unchanged, and count the replies
   --tls                use TLS, with --cacert file, --cacertdir directory,
-                       --cert file, --key file, --sni name or --insecure
+                       --cert file, --key file, --sni name, --tls-groups list
+                       or --insecure
   -v, --version        print the version
 `;
 

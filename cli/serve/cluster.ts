@@ -68,7 +68,9 @@ export function lockNodesFile({
     throw new StartRefused(`Could not lock ${name}: ${systemErrorText(error)}`);
   }
   if (lock === null) {
-    log.warning(`Could not lock ${name}: another server uses the same cluster configuration file`);
+    log.warning(
+      `The cluster configuration file ${name} is already used by a different Cluster node`,
+    );
     throw new StartRefused(`Each node needs a file of its own: set cluster-config-file or dir`);
   }
   shutdown.cleanups.push(lock.release);

@@ -1,4 +1,5 @@
 /** The program as a Sentinel: `valkey-ts file.conf --sentinel`, or by a name such as `valkey-sentinel`. */
+import { dirname } from 'node:path';
 import type { Disk } from '../../persistence/disk.js';
 import { StartRefused } from '../../runtime/failures.js';
 import { systemErrorText } from '../../runtime/strerror.js';
@@ -28,8 +29,8 @@ export function useSentinelDefaults(config: Config): void {
  * @throws {FatalConfigError} When a line in it is not valid.
  */
 export function makeSentinel(server: Server, directives: readonly SentinelDirective[]): void {
-  const { config, disk } = server.context;
-  refuseWithoutFile(disk, config.file);
+  const { config, disk, emulation } = server.context;
+  refuseWithoutFile(disk, config.file, emulation.isValkey92);
   const service = new SentinelService(server.context, server);
   const fault = service.read(directives);
   if (fault !== undefined) throw new FatalConfigError(fatalText(VERSION, fault));
@@ -37,14 +38,19 @@ export function makeSentinel(server: Server, directives: readonly SentinelDirect
 }
 
 /** A Sentinel that forgot its votes could vote twice. */
-function refuseWithoutFile(disk: Disk, file: string | undefined): void {
+function refuseWithoutFile(disk: Disk, file: string | undefined, checksDirectory: boolean): void {
   if (file === undefined || disk.isSpecial(file)) {
     throw new StartRefused('Sentinel needs config file on disk to save state. Exiting...');
   }
+  let what = `file ${file}`;
   try {
     disk.checkWritable(file);
+    // Each save renames a new file.
+    const directory = dirname(disk.realPath(file));
+    what = `directory ${directory}`;
+    if (checksDirectory) disk.checkWritable(directory);
   } catch (error) {
     const reason = systemErrorText(error);
-    throw new StartRefused(`Sentinel config file ${file} is not writable: ${reason}. Exiting...`);
+    throw new StartRefused(`Sentinel config ${what} is not writable: ${reason}. Exiting...`);
   }
 }

@@ -37,6 +37,8 @@ const MAX_PORT = 65_535;
 /** Files that all nodes share. A relative name begins at `dir`, unless the node's folder has a file of that name. */
 const SHARED_FILES: readonly ParameterName[] = [
   'aclfile',
+  'tls-alt-cert-file',
+  'tls-alt-key-file',
   'tls-ca-cert-dir',
   'tls-ca-cert-file',
   'tls-cert-file',

@@ -174,9 +174,10 @@ function runWrites(call: Call, operations: readonly Operation[], length: number)
   for (const operation of operations) {
     if (runOperation(call, bits, operation, grows)) changes++;
   }
-  if (changes > 0) call.changed(1, EventClass.string, 'setbit', changes);
-  // All operations have failed. As in Valkey there is no event, but replicas and the AOF must get the longer string.
-  else if (grows) call.effects.dirty++;
+  // Even if all operations have failed, a string that has grown has changed. Before Valkey 9.2, that has no event.
+  if (changes > 0 || (grows && call.isValkey92))
+    call.changed(1, EventClass.string, 'setbit', changes || 1);
+  else if (grows) call.effects.changed(call.db, call.bytes(1), 1);
 }
 
 const READ_ONLY: readonly KeyFlag[] = ['RO', 'access'];

@@ -141,6 +141,14 @@ export abstract class Call extends RequestArguments {
     return Number.POSITIVE_INFINITY;
   }
 
+  /**
+   * Whether the request has the semantics of Valkey 9.2, where they differ from those of earlier versions and of Redis. Of obeyed
+   * requests, only those from such a Valkey have them: valkey-ts propagates what means the same everywhere.
+   */
+  get isValkey92(): boolean {
+    return true;
+  }
+
   /** Whether the request comes from a primary that is not valkey-ts. */
   get isFromForeignPrimary(): boolean {
     return false;

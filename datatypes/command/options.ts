@@ -1,4 +1,5 @@
 /** Parsing of arguments and options that several commands share. Nothing here reads or changes keys. */
+
 import { formatDouble, isHexadecimal } from '../../protocol/bytes/doubles.js';
 import { longDoubleToNumber, parseLongDouble } from '../../protocol/bytes/long-double.js';
 import { INT64_MAX, parseSafeInteger } from '../../protocol/bytes/numbers.js';
@@ -15,6 +16,7 @@ import {
   TIMEOUT_OUT_OF_RANGE,
 } from '../../protocol/refusals/common.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
+import { type ArgumentSpec, block, oneOf, optional, word } from '../../protocol/spec.js';
 import type { Call } from './call.js';
 import type { ExpireTime } from './expire-time.js';
 
@@ -246,4 +248,14 @@ export function readLimit(call: Call, from: number): number {
     if (limit < 0n) throw LIMIT_NEGATIVE;
   }
   return limit === 0n ? Infinity : Number(limit);
+}
+
+/** `NX | [XX] [GT | LT]`, in a command's description. */
+export function conditionArgument(since?: string, comparisonSince?: string): ArgumentSpec {
+  const comparison = oneOf('comparison', [word('GT'), word('LT')], {
+    optional: true,
+    ...(comparisonSince && { since: comparisonSince }),
+  });
+  const others = block('xx-comparison', [optional(word('XX')), comparison]);
+  return oneOf('condition', [word('NX'), others], { optional: true, ...(since && { since }) });
 }

@@ -7,15 +7,15 @@ import {
   integer,
   key,
   keyArg,
-  oneOf,
   text,
-  word,
+  unixTime,
 } from '../../protocol/spec.js';
 import type { Word } from '../../protocol/words.js';
 import { ArgumentList } from '../command/argument-list.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { isAlreadyPast } from '../command/expire-time.js';
+import { conditionArgument } from '../command/options.js';
 import {
   conditionAllows,
   readCondition,
@@ -57,7 +57,7 @@ const hexpire = command(
     args: [
       keyArg(),
       integer('seconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], { optional: true }),
+      conditionArgument(),
       block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
@@ -77,12 +77,8 @@ const hpexpire = command(
     args: [
       keyArg(),
       integer('milliseconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '9.0.0',
-        redisSince: '7.4.0',
-        optional: true,
-      }),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      { ...conditionArgument('9.0.0'), redisSince: '7.4.0' },
+      block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
     ],
@@ -100,13 +96,9 @@ const hexpireat = command(
     redisSince: '7.4.0',
     args: [
       keyArg(),
-      integer('unix-time-seconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '9.0.0',
-        redisSince: '7.4.0',
-        optional: true,
-      }),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      unixTime('unix-time-seconds'),
+      { ...conditionArgument('9.0.0'), redisSince: '7.4.0' },
+      block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
     ],
@@ -124,13 +116,9 @@ const hpexpireat = command(
     redisSince: '7.4.0',
     args: [
       keyArg(),
-      integer('unix-time-milliseconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '9.0.0',
-        redisSince: '7.4.0',
-        optional: true,
-      }),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      unixTime('unix-time-milliseconds'),
+      { ...conditionArgument('9.0.0'), redisSince: '7.4.0' },
+      block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
     ],
@@ -148,7 +136,7 @@ function expireBy(form: SetterForm): Command['run'] {
     const expireTime = readExpireTime(call, 2, form);
     if (call.int(2) < 0) throw invalidExpire(form.name);
     const hash = writeHash(call, 1);
-    const mayDiffer = hash.isVolatile;
+    const found = listForFound(call, hash);
     const isPast = isAlreadyPast(call, expireTime);
     const first = fieldsAt + 2;
     const done = new ArgumentList();
@@ -157,7 +145,9 @@ function expireBy(form: SetterForm): Command['run'] {
     for (let i = first; i < first + count; i++) {
       const start = call.start(i);
       const end = call.end(i);
-      if (!hash.find(call.buffer, start, end)) call.reply.integer(FieldReply.absent);
+      const exists = hash.find(call.buffer, start, end);
+      if (exists) found?.push(i);
+      if (!exists) call.reply.integer(FieldReply.absent);
       else if (!conditionAllows(condition, hash.foundExpireTime, expireTime))
         call.reply.integer(FieldReply.refused);
       else {
@@ -173,8 +163,9 @@ function expireBy(form: SetterForm): Command['run'] {
     reportRetimed(call, EventClass.hash, 'hexpire', done.length);
     if (!call.effects.propagates) return;
     const request = ['HPEXPIREAT', call.bytes(1), String(expireTime)];
-    if (mayDiffer && done.length < count) {
-      return propagateFields(call, [...request, 'FIELDS', String(done.length)], done);
+    if (found !== null && found.length < count) {
+      const options = Array.from({ length: fieldsAt - 3 }, (_, i) => call.bytes(3 + i));
+      return propagateFields(call, [...request, ...options, 'FIELDS', String(found.length)], found);
     }
     if (form.name === 'hpexpireat') return;
     call.effects.propagateAs(call.wordsAfter(request, 3));
@@ -239,7 +230,7 @@ const hpersist = command(
     keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
     ],
@@ -250,24 +241,27 @@ const hpersist = command(
     requireFieldsAt(call, 2);
     const count = readFieldCount(call, 2, 1);
     const hash = writeHash(call, 1);
-    const done = new ArgumentList();
+    const found = listForFound(call, hash);
+    let persisted = 0;
     call.reply.array(count);
     for (let i = 4; i < call.argc; i++) {
       const start = call.start(i);
       const end = call.end(i);
-      if (!hash.find(call.buffer, start, end)) call.reply.integer(FieldReply.absent);
+      const exists = hash.find(call.buffer, start, end);
+      if (exists) found?.push(i);
+      if (!exists) call.reply.integer(FieldReply.absent);
       else if (hash.foundExpireTime === NEVER) call.reply.integer(FieldReply.persistent);
       else {
         hash.setFoundExpireTime(call.buffer, start, end, NEVER);
         call.reply.integer(FieldReply.done);
-        done.push(i);
+        persisted++;
       }
     }
     hash.writeBack(call.db);
-    if (done.length === 0) return;
-    reportRetimed(call, EventClass.hash, 'hpersist', done.length);
-    if (done.length === count) return;
-    propagateFields(call, ['HPERSIST', call.bytes(1), 'FIELDS', String(done.length)], done);
+    if (persisted === 0) return;
+    reportRetimed(call, EventClass.hash, 'hpersist', persisted);
+    if (found === null || found.length === count) return;
+    propagateFields(call, ['HPERSIST', call.bytes(1), 'FIELDS', String(found.length)], found);
   },
   FAST_PATH,
 );

@@ -50,7 +50,7 @@ const TTL_SPEC = {
   keys: [key(1, ['RO', 'access'])],
   args: [
     keyArg(),
-    block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+    block('fields', [integer('numfields'), text('field', { multiple: true })], {
       token: 'FIELDS',
     }),
   ],

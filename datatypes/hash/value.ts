@@ -3,7 +3,8 @@
  *
  * The settings say which hashes have the encoding `listpack`. The others are a `hashtable` for clients. But a few long
  * fields take less memory and time in a listpack too, so they stay in one until they exceed the limits below: see
- * `Encoding.packedTable`. A hash never becomes more compact again.
+ * `Encoding.packedTable`. A hash never becomes more compact again. In turn, a small hash whose fields expire is a
+ * `listpack` for clients, but needs a table: see `FieldTable.isOrdered`.
  *
  * `open` points a `HashValue` at an entry. After changes, `writeBack` updates the entry, as the value may have moved. A
  * keyspace has one such object, so a call allocates nothing.
@@ -185,7 +186,7 @@ export class HashValue {
   ): void {
     if (this.table === null) {
       if (expireTime === NEVER) return;
-      this.findInTable(this.unpack(), bytes, start, end);
+      this.findInTable(this.unpack(!this.isPackedTable), bytes, start, end);
     }
     this.table?.setExpireTime(this.hash, this.at, expireTime);
   }
@@ -208,11 +209,15 @@ export class HashValue {
     if (this.table === null && !expires && this.mayPack(end - start, valueEnd - valueStart)) {
       return this.putPacked(bytes, start, end, value, valueStart, valueEnd);
     }
-    const table = this.table ?? this.unpack();
+    const table = this.table ?? this.unpack(!this.isPackedTable);
+    const { hashMaxListpackEntries, hashMaxListpackValue } = this.keyspace.settings;
+    if (Math.max(end - start, valueEnd - valueStart) > hashMaxListpackValue)
+      table.isOrdered = false;
     const exists = this.findInTable(table, bytes, start, end);
     if (this.at === NONE) {
       const atMs = expireTime === KEEP_TTL ? NEVER : expireTime;
       table.add(this.hash, bytes, start, end, value, valueStart, valueEnd, atMs);
+      if (table.size > hashMaxListpackEntries) table.isOrdered = false;
       return true;
     }
     if (!exists) this.overwrittenExpired++;
@@ -306,9 +311,12 @@ export class HashValue {
    * all of them before it sets the first.
    */
   prepare(call: Call, i: number, from: number): void {
-    if (this.table !== null) return;
     const { hashMaxListpackEntries, hashMaxListpackValue } = this.keyspace.settings;
     let fits = (call.argc - from) >>> 1 <= hashMaxListpackEntries;
+    if (this.table !== null) {
+      if (!fits) this.table.isOrdered = false;
+      return;
+    }
     let bytes = 0;
     for (let at = from; at < call.argc; at++) {
       const length = call.length(at);
@@ -348,7 +356,7 @@ export class HashValue {
   }
 
   /** Converts a listpack to a hash table. */
-  private unpack(): FieldTable {
+  private unpack(keepsOrder = false): FieldTable {
     this.applyReplacements();
     const { keyspace, listpack, ref } = this;
     const { entries } = keyspace;
@@ -359,6 +367,7 @@ export class HashValue {
       const { size } = this;
       const hasRoom = 2 * this.expiriesToCome > size;
       if (size > 0) next.fields.reserve(size);
+      next.isOrdered = keepsOrder;
       const add: PairVisitor = (field, value) => {
         const hash = keyspace.hash.hash(field.bytes, field.start, field.end);
         const { bytes, start, end } = value;
@@ -408,7 +417,7 @@ export class HashValue {
     if (this.ref === NONE) return;
     const { table } = this;
     if (table !== null) {
-      table.fields.forEach((ref) => {
+      table.forEach((ref) => {
         if (!this.isExpired(table, ref)) this.visitField(table, ref, visit);
       });
       return;
@@ -420,7 +429,7 @@ export class HashValue {
   /** As `forEach`, for about `count` fields from `cursor` on. Returns the next cursor; 0 at the end. */
   scan(cursor: number, count: number, visit: PairVisitor): number {
     const { table } = this;
-    if (table === null) {
+    if (table === null || table.isOrdered) {
       this.forEach(visit);
       return 0;
     }

@@ -71,10 +71,7 @@ const hsetex = command(
       ),
       block(
         'fields',
-        [
-          integer('numfields', { keySpec: 0 }),
-          block('data', [text('field'), text('value')], { multiple: true }),
-        ],
+        [integer('numfields'), block('data', [text('field'), text('value')], { multiple: true })],
         { token: 'FIELDS' },
       ),
     ],
@@ -191,7 +188,7 @@ const hgetex = command(
         ],
         { optional: true },
       ),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
     ],
@@ -236,7 +233,7 @@ const hgetdel = command(
     keys: [key(1, ['RW', 'access', 'delete'])],
     args: [
       keyArg(),
-      block('fields', [integer('numfields', { keySpec: 0 }), text('field', { multiple: true })], {
+      block('fields', [integer('numfields'), text('field', { multiple: true })], {
         token: 'FIELDS',
       }),
     ],

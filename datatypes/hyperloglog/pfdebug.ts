@@ -1,6 +1,7 @@
 /** PFDEBUG and PFSELFTEST. */
 import {
   HYPERLOGLOG_NOT_SPARSE,
+  INVALID_HYPERLOGLOG,
   NO_SUCH_KEY_TO_DEBUG,
   SIMD_NOT_ON_OR_OFF,
   selfTestFailed,
@@ -46,6 +47,7 @@ function replyRuns(call: Call, value: HyperLogLog): void {
   for (let at = value.registersStart; at < end; at += runBytes(bytes[at] as number)) {
     const byte = bytes[at] as number;
     const length = runLength(bytes, at, end);
+    if (length === 0) throw INVALID_HYPERLOGLOG;
     const count = runValue(byte);
     if (count > 0) runs.push(`v:${count},${length}`);
     else runs.push(`${isLongZeros(byte) ? 'Z' : 'z'}:${length}`);

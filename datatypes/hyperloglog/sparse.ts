@@ -36,13 +36,12 @@ export function runValue(byte: number): number {
   return (byte & VALUE) === 0 ? 0 : ((byte >>> 2) & 0x1f) + 1;
 }
 
-/** The number of registers in the run at `at`. The missing second byte of a truncated run counts as 0. */
+/** The number of registers in the run at `at`. It is 0 if the second byte is missing, which makes the value corrupt. */
 export function runLength(bytes: Uint8Array, at: number, end: number): number {
   const byte = bytes[at] as number;
   if ((byte & VALUE) !== 0) return (byte & 3) + 1;
   if ((byte & KIND) !== LONG_ZEROS) return (byte & LOW_BITS) + 1;
-  const low = at + 1 < end ? (bytes[at + 1] as number) : 0;
-  return (((byte & LOW_BITS) << 8) | low) + 1;
+  return at + 1 < end ? (((byte & LOW_BITS) << 8) | (bytes[at + 1] as number)) + 1 : 0;
 }
 
 /** Whether `byte` starts a two-byte run of zeros. */
@@ -64,7 +63,7 @@ export function forEachRun(
   let index = 0;
   for (let at = start; at < end;) {
     const length = runLength(bytes, at, end);
-    if (index + length > REGISTERS) return false;
+    if (length === 0 || index + length > REGISTERS) return false;
     const byte = bytes[at] as number;
     visit(index, length, runValue(byte));
     index += length;
@@ -104,7 +103,7 @@ export class SparseChange {
   /** The positions of the run and of the one before it; the same for the first run. */
   at = 0;
   previous = 0;
-  /** The size of the run in bytes, even if it is truncated by the end of the value. */
+  /** The size of the run in bytes. */
   bytes = 0;
   /** The value of the run's registers. */
   value = 0;

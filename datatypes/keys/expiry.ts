@@ -3,18 +3,11 @@
 import { INT64_MAX, INT64_MIN, parseSafeInteger } from '../../protocol/bytes/numbers.js';
 import { invalidExpire } from '../../protocol/refusals/common.js';
 import { GT_WITH_LT, NX_WITH_OTHERS, unsupportedOption } from '../../protocol/refusals/keys.js';
-import {
-  type CommandSpec,
-  integer,
-  key,
-  keyArg,
-  oneOf,
-  unixTime,
-  word,
-} from '../../protocol/spec.js';
+import { type CommandSpec, integer, key, keyArg, unixTime } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { type ExpireTime, expireNow, isAlreadyPast } from '../command/expire-time.js';
+import { conditionArgument } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { NEVER } from '../store/entry.js';
 
@@ -59,14 +52,7 @@ export const expire = command(
     ...EXPIRE_SPEC,
     name: 'expire',
     since: '1.0.0',
-    args: [
-      keyArg(),
-      integer('seconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '7.0.0',
-        optional: true,
-      }),
-    ],
+    args: [keyArg(), integer('seconds'), conditionArgument('7.0.0')],
     changes: [{ since: '7.0.0', arity: 3 }],
     summary: "Sets a key's TTL in seconds.",
   },
@@ -79,14 +65,7 @@ export const pexpire = command(
     ...EXPIRE_SPEC,
     name: 'pexpire',
     since: '2.6.0',
-    args: [
-      keyArg(),
-      integer('milliseconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '7.0.0',
-        optional: true,
-      }),
-    ],
+    args: [keyArg(), integer('milliseconds'), conditionArgument('7.0.0')],
     changes: [{ since: '7.0.0', arity: 3 }],
     summary: "Sets a key's TTL in milliseconds.",
   },
@@ -99,14 +78,7 @@ export const expireat = command(
     ...EXPIRE_SPEC,
     name: 'expireat',
     since: '1.2.0',
-    args: [
-      keyArg(),
-      unixTime('unix-time-seconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '7.0.0',
-        optional: true,
-      }),
-    ],
+    args: [keyArg(), unixTime('unix-time-seconds'), conditionArgument('7.0.0')],
     changes: [{ since: '7.0.0', arity: 3 }],
     summary: 'Sets a key to expire at a Unix timestamp in seconds.',
   },
@@ -119,14 +91,7 @@ export const pexpireat = command(
     ...EXPIRE_SPEC,
     name: 'pexpireat',
     since: '2.6.0',
-    args: [
-      keyArg(),
-      unixTime('unix-time-milliseconds'),
-      oneOf('condition', [word('NX'), word('XX'), word('GT'), word('LT')], {
-        since: '7.0.0',
-        optional: true,
-      }),
-    ],
+    args: [keyArg(), unixTime('unix-time-milliseconds'), conditionArgument('7.0.0')],
     changes: [{ since: '7.0.0', arity: 3 }],
     summary: 'Sets a key to expire at a Unix timestamp in milliseconds.',
   },

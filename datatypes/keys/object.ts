@@ -6,7 +6,7 @@ import type { Call } from '../command/call.js';
 import { command, container } from '../command/command.js';
 import { replyHelp } from '../command/help.js';
 import { NONE, type Ref } from '../store/arena.js';
-import { ENCODING_NAMES } from '../store/entry.js';
+import { encodingNameOf } from './encoding-names.js';
 
 /**
  * The entry of the key in argument 2, or NONE. Counts a keyspace hit or miss, but does not update the access word and
@@ -41,7 +41,7 @@ const encoding = command(
   (call) => {
     const ref = findEntry(call);
     if (ref === NONE) return call.reply.nil();
-    call.reply.text(ENCODING_NAMES[call.keyspace.entries.encoding(ref)]);
+    call.reply.text(encodingNameOf(call, ref));
   },
 );
 

@@ -94,6 +94,7 @@ function putCopy(
   i: number,
   taken: Ref,
   moves: boolean,
+  isNew = true,
 ): void {
   const { entries } = call.keyspace;
   const atMs = entries.expireAtMs(source);
@@ -101,7 +102,7 @@ function putCopy(
     ? target.withKey(call.bytes(i), source, atMs)
     : target.copyWithKey(call.bytes(i), source, atMs);
   entries.setAccess(next, call.keyspace.accessClock.initial());
-  target.deleteAndAdd(taken, next);
+  target.deleteAndAdd(taken, next, isNew);
 }
 
 export const copy = command(
@@ -205,7 +206,7 @@ function moveKey(call: Call): boolean {
   if (source === NONE) return false;
   const taken = call.write(1, target);
   if (taken !== NONE && !replaces) return false;
-  putCopy(call, source, target, 1, taken, true);
+  putCopy(call, source, target, 1, taken, true, false);
   db.deleteEvenExpired(call.buffer, call.start(1), call.end(1));
   effects.changed(db, call.bytes(1), 0);
   effects.changed(target, call.bytes(1), 1);

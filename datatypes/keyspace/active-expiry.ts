@@ -158,7 +158,7 @@ export class ActiveExpiry {
       const ref = expiredRefs[done++] as Ref;
       // An observer may have deleted it.
       if (!database.expires.has(hash, ref) || !database.hasExpired(ref)) continue;
-      database.expire(hash, ref);
+      database.expire(hash, ref, true);
       this.keyspace.observer.catchUp?.();
     }
     expiredRefs.length = 0;

@@ -360,10 +360,10 @@ export class Database {
     return NONE;
   }
 
-  /** Deletes an expired entry. */
-  expire(hash: number, ref: Ref): void {
+  /** Deletes an expired entry. @param isActive - Whether no command has come across it. */
+  expire(hash: number, ref: Ref, isActive = false): void {
     this.keyspace.stats.expired++;
-    this.keyspace.observer.expired(this, ref);
+    this.keyspace.observer.expired(this, ref, isActive);
     this.removeEntry(hash, ref, RemovalReason.expired);
   }
 
@@ -523,12 +523,16 @@ export class Database {
     if (isVolatile) this.keyspace.expiryWatcher?.changed(this, ref);
   }
 
-  /** As `putEntry`, but reported to the observer as if `previous` were deleted and `next` then added. */
-  deleteAndAdd(previous: Ref, next: Ref): void {
+  /**
+   * As `putEntry`, but reported to the observer as if `previous` were deleted and `next` then added.
+   *
+   * @param isNew - Whether the key counts as a new one, for keyspace events.
+   */
+  deleteAndAdd(previous: Ref, next: Ref, isNew = true): void {
     const { observer } = this.keyspace;
     if (previous !== NONE) observer.removed(this, previous);
     this.putEntry(this.hashOf(next), previous, next);
-    if (previous !== NONE) observer.created(this, next);
+    if (previous !== NONE) observer[isNew ? 'created' : 'typeChanged'](this, next);
   }
 
   /**

@@ -15,7 +15,7 @@ export interface KeyspaceObserver {
   /** A key is about to be removed, for any reason except that its whole database is emptied. */
   removed(database: Database, ref: Ref): void;
   /** An expired key is about to be deleted. `removed` follows. */
-  expired(database: Database, ref: Ref): void;
+  expired(database: Database, ref: Ref, isActive: boolean): void;
   /** These fields of a hash expired and were deleted. */
   fieldsExpired(database: Database, ref: Ref, fields: readonly Uint8Array[]): void;
   /** A hash is about to be deleted because its last field expired. `removed` follows. */

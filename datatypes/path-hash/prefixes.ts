@@ -33,7 +33,7 @@ export const phpathcount = command(
     arity: -2,
     args: [keyArg(), PREFIX],
     complexity: 'O(1); with PREFIX O(log N + M) to count M of N paths.',
-    summary: 'Counts all paths, or the paths with a given prefix.',
+    summary: 'Counts the paths of a path hash, or those with a given prefix.',
   },
   (call) => {
     const { prefix = NO_PREFIX } = readOptions(call, 2, ['prefix']);
@@ -60,7 +60,7 @@ export const phpathscan = command(
     arity: -3,
     args: [keyArg(), text('cursor'), PREFIX, COUNT],
     complexity: 'O(log N + COUNT) for N paths.',
-    summary: 'Returns the next batch of paths for a cursor, in sorted order.',
+    summary: 'Returns the next batch of the paths of a path hash for a cursor, in sorted order.',
   },
   (call) => {
     const { reply } = call;
@@ -98,11 +98,11 @@ export const phprefixes = command(
       word('LENGTHS', { optional: true }),
       oneOf('values', [word('WITHVALUES'), fieldsArgument()], { optional: true }),
       COUNT,
-      integer('length', { token: 'MAXPATHLEN', optional: true }),
+      integer('max-path-bytes', { token: 'MAXPATHLEN', optional: true }),
       word('EXCLUDESELF', { optional: true }),
     ],
     complexity: 'O(B log N) for N paths, which branch or end at B places along the query.',
-    summary: 'Returns the paths that are prefixes of a query, longest first.',
+    summary: 'Returns the paths of a path hash that are prefixes of a query, longest first.',
   },
   (call) => {
     const { reply } = call;

@@ -33,7 +33,7 @@ export const phget = command(
     name: 'phget',
     arity: -4,
     args: [keyArg(), text('path'), text('field', { multiple: true })],
-    summary: 'Reads fields at a path.',
+    summary: 'Reads fields at one path of a path hash.',
   },
   (call) => {
     const path = readPath(call);
@@ -48,9 +48,9 @@ export const phmget = command(
     ...READING,
     name: 'phmget',
     arity: -6,
-    args: [keyArg(), block('paths', [text('path'), fieldsArgument()], { multiple: true })],
+    args: [keyArg(), block('data', [text('path'), fieldsArgument()], { multiple: true })],
     complexity: 'O(M log N) for M fields and N paths.',
-    summary: 'Reads fields at several paths and returns the values in one array.',
+    summary: 'Reads fields at several paths of a path hash, and returns the values in one array.',
   },
   (call) => {
     const all = readPathsWithFields(call, 1);
@@ -69,7 +69,7 @@ export const phgetall = command(
     flags: ['readonly'],
     tips: ['nondeterministic_output_order'],
     args: [keyArg(), text('path')],
-    summary: 'Returns all fields and values at a path.',
+    summary: 'Returns all fields and values at one path of a path hash.',
   },
   (call) => replyAllFields(call, readPath(call)),
   FAST_PATH,
@@ -82,7 +82,7 @@ export const phpathexists = command(
     arity: 3,
     args: [keyArg(), text('path')],
     complexity: 'O(log N) for N paths.',
-    summary: 'Checks whether a path exists.',
+    summary: 'Checks whether a path hash has a path.',
   },
   (call) => call.reply.integer(readPath(call) === null ? 0 : 1),
   FAST_PATH,
@@ -103,7 +103,7 @@ export const phscan = command(
       integer('count', { token: 'COUNT', optional: true }),
     ],
     complexity: 'O(log N + COUNT) for N paths.',
-    summary: "Returns the next batch of a path's fields for a cursor.",
+    summary: 'Returns the next batch of the fields at one path of a path hash, for a cursor.',
   },
   (call) => {
     const { reply } = call;

@@ -72,7 +72,8 @@ export const phset = command(
       oneOf('condition', [word('FNX'), word('FXX')], { optional: true }),
       FIELDS_AND_VALUES,
     ],
-    summary: 'Sets fields at a path, optionally only if none or all of them exist.',
+    summary:
+      'Sets fields at one path of a path hash, optionally only if none or all of them exist.',
   },
   (call) => {
     const mustExist = call.is(3, 'fxx');
@@ -95,8 +96,8 @@ export const phmset = command(
   {
     ...SETTING,
     name: 'phmset',
-    args: [keyArg(), block('paths', [text('path'), FIELDS_AND_VALUES], { multiple: true })],
-    summary: 'Sets fields at several paths.',
+    args: [keyArg(), block('data', [text('path'), FIELDS_AND_VALUES], { multiple: true })],
+    summary: 'Sets fields at several paths of a path hash.',
   },
   (call) => {
     const all = readPathsWithFields(call, 2);
@@ -119,9 +120,10 @@ export const phdel = command(
   {
     ...DELETING,
     name: 'phdel',
+    keys: [key(1, ['RW', 'access', 'delete'])],
     args: [keyArg(), text('path'), text('field', { optional: true, multiple: true })],
     complexity: 'O(M log N) for M fields removed and N paths.',
-    summary: 'Deletes fields at a path, or the whole path.',
+    summary: 'Deletes fields at one path of a path hash, or the whole path.',
   },
   (call) =>
     removeFrom(call, 'phdel', (value) => {
@@ -139,7 +141,7 @@ export const phpathdel = command(
     name: 'phpathdel',
     args: [keyArg(), text('path'), word('WITHSUBPATHS', { optional: true })],
     complexity: 'O(log N + M) for N paths and M fields removed.',
-    summary: 'Deletes a path, or all paths with a given prefix.',
+    summary: 'Deletes one path of a path hash, or all paths with a given prefix.',
   },
   (call) => {
     const isPrefix = call.argc === 4 && call.is(3, 'withsubpaths');

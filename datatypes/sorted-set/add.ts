@@ -8,10 +8,10 @@ import {
   ZADD_XX_WITH_NX,
 } from '../../protocol/refusals/collections.js';
 import { NOT_A_FLOAT, SYNTAX_ERROR } from '../../protocol/refusals/common.js';
-import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
+import { block, double, key, keyArg, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
-import { readDouble } from '../command/options.js';
+import { conditionArgument, readDouble } from '../command/options.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { ElementBatch } from '../store/dict-segment.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
@@ -218,8 +218,9 @@ function addMember<Target extends SortedSet | ScoredBatch>(
     outcome.added++;
     outcome.score = score;
     let target: Target | SortedSet = set;
-    if (set instanceof ScoredBatch) set.rescore(buffer, start, end, score);
-    else target = insertMember(keyspace, ref, set as SortedSet, buffer, start, end, score);
+    const stored = storedScore(call, score);
+    if (set instanceof ScoredBatch) set.rescore(buffer, start, end, stored);
+    else target = insertMember(keyspace, ref, set as SortedSet, buffer, start, end, stored);
     if (Object.is(score, -0)) propagateNegativeZero(call, target, i);
     return target;
   }
@@ -230,16 +231,24 @@ function addMember<Target extends SortedSet | ScoredBatch>(
   if ((given & gt) !== 0 && score <= current) return set;
   outcome.score = score;
   if (score === current) return set;
-  set.rescore(buffer, start, end, score);
+  set.rescore(buffer, start, end, storedScore(call, score));
   if (Object.is(score, -0)) propagateNegativeZero(call, set, i);
   outcome.updated++;
   return set;
 }
 
+/** Since Valkey 9.2, no sorted set stores -0. */
+const storedScore = (call: Call, score: number): number =>
+  score === 0 && call.isValkey92 ? 0 : score;
+
 /** A listpack stores the -0 of argument `i` as 0, and the set may have another encoding on a replica. */
-function propagateNegativeZero({ effects, keyspace }: Call, set: object, i: number): void {
+function propagateNegativeZero(
+  { effects, isValkey92, keyspace }: Call,
+  set: object,
+  i: number,
+): void {
   if (!effects.propagates) return;
-  if (!(set instanceof LargeSortedSet)) effects.propagateArgumentAs(i, '0');
+  if (isValkey92 || !(set instanceof LargeSortedSet)) effects.propagateArgumentAs(i, '0');
   else if (!effects.propagatesResults) effects.propagatesResults = fitsListpack(keyspace, set);
 }
 
@@ -258,8 +267,7 @@ const zadd = command(
     keys: [key(1, ['RW', 'update'])],
     args: [
       keyArg(),
-      oneOf('condition', [word('NX'), word('XX')], { since: '3.0.2', optional: true }),
-      oneOf('comparison', [word('GT'), word('LT')], { since: '6.2.0', optional: true }),
+      conditionArgument('3.0.2', '6.2.0'),
       word('CH', { since: '3.0.2', optional: true, name: 'change' }),
       word('INCR', { since: '3.0.2', optional: true, name: 'increment' }),
       block('data', [double('score'), text('member')], { multiple: true }),
@@ -288,7 +296,7 @@ const zincrby = command(
     arity: 4,
     flags: ['denyoom', 'fast', 'write'],
     keys: [key(1, ['RW', 'access', 'update'])],
-    args: [keyArg(), integer('increment'), text('member')],
+    args: [keyArg(), double('increment'), text('member')],
     complexity: 'O(log N) for a set of N members.',
     summary: "Increments a member's score.",
   },

@@ -2,7 +2,15 @@
 
 import { noInputKeys, WEIGHT_NOT_A_FLOAT } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
-import { type CommandSpec, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
+import {
+  type CommandSpec,
+  double,
+  integer,
+  key,
+  keyArg,
+  oneOf,
+  word,
+} from '../../protocol/spec.js';
 import { FIXED_VERSION } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
@@ -14,7 +22,7 @@ import type { LargeSortedSet, MemberSelector } from './large.js';
 import { type Operand, readInput, unscored } from './operation-inputs.js';
 import { replySpan } from './reply.js';
 import { storeSortedSet } from './store-result.js';
-import { newLargeSet } from './value.js';
+import { dropSigns, newLargeSet } from './value.js';
 
 type Operation = 'union' | 'inter' | 'diff';
 
@@ -50,6 +58,7 @@ interface Combination {
   readonly keepsNaN: boolean;
   /** AGGREGATE COUNT, which Valkey would reject. */
   readonly counts: boolean;
+  readonly stores: boolean;
   /** Whether a term of an intersection was 0 times infinity. */
   hasNaN: boolean;
 }
@@ -102,6 +111,7 @@ function readCombination(
     keepsNaN: call.speaksRedis || call.originVersion < FIXED_VERSION,
     counts,
     hasNaN: false,
+    stores: name.endsWith('store'),
   };
 }
 
@@ -217,6 +227,11 @@ function combine(call: Call, operation: Operation, combination: Combination): La
     if (operation === 'union') result.reserve(expectedUnionSize(combination));
     OPERATIONS[operation](result, combination);
     result.buildTree();
+    if (!call.isValkey92) return;
+    // That version stores no -0. Older replicas would, so they get the result.
+    const rank = result.countBelow(0, false);
+    if (dropSigns(result, rank, result.countBelow(0, true) - rank) && combination.stores)
+      call.effects.propagatesResults = true;
   });
 }
 
@@ -246,7 +261,7 @@ const COMBINE_SPEC = {
   args: [
     integer('numkeys'),
     keyArg('key', { multiple: true }),
-    integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
+    double('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
     oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
       token: 'AGGREGATE',
       optional: true,
@@ -312,7 +327,7 @@ const STORE_SPEC = {
     keyArg('destination'),
     integer('numkeys'),
     keyArg('key', { multiple: true, keySpec: 1 }),
-    integer('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
+    double('weight', { token: 'WEIGHTS', optional: true, multiple: true }),
     oneOf('aggregate', [word('SUM'), word('MIN'), word('MAX')], {
       token: 'AGGREGATE',
       optional: true,

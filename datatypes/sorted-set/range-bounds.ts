@@ -3,7 +3,7 @@ import { equalsIgnoreCase, toLatin1, untilZero } from '../../protocol/bytes/byte
 import { compareBytes } from '../../protocol/bytes/compare.js';
 import { formatDouble, parseHexadecimal, parseUsualDecimal } from '../../protocol/bytes/doubles.js';
 import { INVALID_LEX_RANGE, INVALID_SCORE_RANGE } from '../../protocol/refusals/collections.js';
-import { BTREE_VERSION } from '../../protocol/versions.js';
+import { VALKEY_9_2 } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { LargeSortedSet } from './large.js';
 import type { MemberTest, SortedSet } from './sorted-set.js';
@@ -33,7 +33,7 @@ export interface RankSpan {
 const NOTHING: RankSpan = { from: 0, count: 0 };
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
-const INFINITE = /^([+-]?)inf(inity)?$/i;
+const INFINITE = /^[+-]?inf(inity)?$/i;
 const OPEN = 0x28;
 const CLOSED = 0x5b;
 const MINUS = 0x2d;
@@ -50,7 +50,7 @@ export function readScoreRange(call: Call, minAt: number, maxAt: number): Member
 
 const isOpen = (call: Call, i: number) => call.length(i) > 0 && call.buffer[call.start(i)] === OPEN;
 
-/** Reads a score as C's strtod does: empty text is 0, and a number that is too large is infinite. */
+/** Reads a score as C's strtod does: empty text is 0 before Valkey 9.2, and a number that is too large is infinite. */
 function readBound(call: Call, i: number, open: boolean): number {
   const start = call.start(i) + (open ? 1 : 0);
   const usual = parseUsualDecimal(call.buffer, start, call.end(i));
@@ -58,13 +58,20 @@ function readBound(call: Call, i: number, open: boolean): number {
   if (equalsIgnoreCase(call.buffer, start, call.end(i), '+inf')) return Infinity;
   if (equalsIgnoreCase(call.buffer, start, call.end(i), '-inf')) return -Infinity;
   const text = untilZero(toLatin1(call.buffer, start, call.end(i)));
-  if (text === '') return 0;
+  if (start === call.end(i) && call.isValkey92) throw INVALID_SCORE_RANGE;
+  if (text === '') {
+    call.effects.propagateArgumentAs(i, open ? '(0' : '0');
+    return 0;
+  }
   if (DECIMAL.test(text)) return Number(text);
-  const infinite = INFINITE.exec(text);
-  if (infinite !== null) return infinite[1] === '-' ? -Infinity : Infinity;
-  const score = parseHexadecimal(text);
+  const trimmed = call.isValkey92 || call.mustObey ? text.replace(/^[ \t-\r]+/, '') : text;
+  const score =
+    DECIMAL.test(trimmed) || INFINITE.test(trimmed)
+      ? Number(trimmed.replace(/inf(inity)?/i, 'Infinity'))
+      : parseHexadecimal(trimmed);
   if (Number.isNaN(score)) throw INVALID_SCORE_RANGE;
-  // Valkey 9.1.0 to 9.1.2 refuse hexadecimal numbers, also as replicas.
+  if (INFINITE.test(text)) return score;
+  // Valkey 9.1.0 to 9.1.2 reject hexadecimal numbers and leading whitespace, also as replicas.
   call.effects.propagateArgumentAs(i, `${open ? '(' : ''}${formatDouble(score)}`);
   return score;
 }
@@ -167,7 +174,7 @@ function scoreOfEnd(set: SortedSet, test: MemberTest, last: boolean): number {
 
 /** Whether a range by member has depended on the random levels of a skiplist, which Valkey had before 9.2. */
 export function dependsOnSkiplist({ originVersion }: Call, set: SortedSet): boolean {
-  return originVersion < BTREE_VERSION && set instanceof LargeSortedSet && hasMixedScores(set);
+  return originVersion < VALKEY_9_2 && set instanceof LargeSortedSet && hasMixedScores(set);
 }
 
 /** Applies LIMIT to a span. A negative count means all members, a negative offset none. */

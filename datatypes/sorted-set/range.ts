@@ -1,6 +1,5 @@
 /** ZRANGE, ZRANGESTORE and the older range commands. */
 
-import { copied } from '../../protocol/bytes/byte-views.js';
 import { LIMIT_NEEDS_RANGE, WITHSCORES_WITH_LEX } from '../../protocol/refusals/collections.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
@@ -34,6 +33,7 @@ import type { SortedSet } from './sorted-set.js';
 import { storeSortedSet } from './store-result.js';
 import {
   copyToLarge,
+  dropSigns,
   mayBePacked,
   negativeZeroMember,
   newLargeSet,
@@ -125,19 +125,15 @@ function dropSignsAsValkey(
 ): void {
   const { zsetMaxListpackEntries } = keyspace.settings;
   if (request.by === 'rank' && result.size > zsetMaxListpackEntries) return;
-  const zeros: Uint8Array[] = [];
   let isPacked = true;
   const count = Math.min(result.size, zsetMaxListpackEntries);
-  result.walk(0, count, request.backwards, (bytes, start, end, score) => {
-    isPacked &&= mayBePacked(keyspace, 1, end - start);
-    if (isPacked && Object.is(score, -0)) zeros.push(copied(bytes, start, end));
-  });
-  for (const member of zeros) {
-    result.find(member, 0, member.length);
-    result.removeFound();
-    result.find(member, 0, member.length);
-    result.insert(member, 0, member.length, 0);
-  }
+  dropSigns(
+    result,
+    0,
+    count,
+    request.backwards,
+    (bytes) => (isPacked &&= mayBePacked(keyspace, 1, bytes)),
+  );
 }
 
 function replyRange(call: Call, form: RangeForm): void {

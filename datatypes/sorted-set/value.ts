@@ -123,6 +123,31 @@ export function negativeZeroMember(set: SortedSet): Uint8Array | null {
   return member;
 }
 
+/**
+ * Turns -0 into 0 among `count` members from `rank` on. Returns whether any score has changed.
+ *
+ * @param applies - Is asked about each of those members in turn, with its length.
+ */
+export function dropSigns(
+  set: LargeSortedSet,
+  rank: number,
+  count: number,
+  backwards = false,
+  applies = (_bytes: number): boolean => true,
+): boolean {
+  const zeros: Uint8Array[] = [];
+  set.walk(rank, count, backwards, (bytes, start, end, score) => {
+    if (applies(end - start) && Object.is(score, -0)) zeros.push(copied(bytes, start, end));
+  });
+  for (const member of zeros) {
+    set.find(member, 0, member.length);
+    set.removeFound();
+    set.find(member, 0, member.length);
+    set.insert(member, 0, member.length, 0);
+  }
+  return zeros.length > 0;
+}
+
 /** The size limit of a listpack whatever the settings say, in bytes. */
 const PACKED_BYTES_MAX = 1024 * 1024 * 1024;
 

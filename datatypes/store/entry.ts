@@ -56,7 +56,7 @@ export type Encoding = (typeof Encoding)[keyof typeof Encoding];
 
 /** The names that the command TYPE returns, by `Type`. `Keyspace.typeNames` also has those of modules. */
 export const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'pathhash', 'stream'] as const;
-/** The names that OBJECT ENCODING returns, by `Encoding`. */
+/** By `Encoding`: see `encodingNameOf`. */
 export const ENCODING_NAMES = [
   'raw',
   'int',

@@ -109,7 +109,9 @@ export const xclaim = command(
     for (let i = 5; i < idsEnd; i++) {
       readId(call, i, id);
       const isPending = group.pending.seek(id, place);
-      if (!stream.find(id)) {
+      // An AOF rewrite or a slot migration of Valkey restores the pending entries of deleted messages this way.
+      const isRestored = !isPending && options.force && options.justIds && call.mustObey;
+      if (!isRestored && !stream.find(id)) {
         if (!isPending) continue;
         dropDeleted(call, group, place, id);
         dropped++;

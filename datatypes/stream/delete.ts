@@ -106,9 +106,15 @@ class Deletion {
     return true;
   }
 
-  delete(id: StreamId, { awaitsMissing, mode }: DeleteRequest): number {
+  /** @param reader - A group that has just acknowledged the entry, and so has read it, whatever its last ID is. */
+  delete(
+    id: StreamId,
+    { awaitsMissing, mode }: DeleteRequest,
+    reader: ConsumerGroup | null = null,
+  ): number {
     const { stream } = this;
-    if (mode === 'acked' && this.isNeeded(id, awaitsMissing)) return Outcome.kept;
+    if (mode === 'acked' && this.isNeeded(id, awaitsMissing, this.call.speaksRedis ? null : reader))
+      return Outcome.kept;
     if (mode === 'delref') for (const group of stream.groups) this.acknowledge(group, id);
     if (!deleteEntry(stream, id)) return Outcome.notFound;
     this.deleted.push(this.idAt);
@@ -117,10 +123,11 @@ class Deletion {
   }
 
   /** Whether a group has the entry pending, or has yet to read it. */
-  private isNeeded(id: StreamId, awaitsMissing: boolean): boolean {
+  private isNeeded(id: StreamId, awaitsMissing: boolean, reader: ConsumerGroup | null): boolean {
     const { pendingPlace } = scratchOf(this.call);
     const exists = awaitsMissing || this.stream.find(id);
     for (const group of this.stream.groups) {
+      if (group.block === reader?.block) continue;
       if (group.pending.seek(id, pendingPlace)) return true;
       if (exists && id.compare(group.lastId) > 0) return true;
     }
@@ -163,7 +170,10 @@ export function deleteEntries(call: Call, groupAt: number, read = readRequest): 
     const id = deletion.read(i);
     if (group === null) reply.integer(deletion.delete(id, request));
     else if (!deletion.acknowledge(group, id)) reply.integer(Outcome.notFound);
-    else reply.integer(deletion.delete(id, request) === Outcome.kept ? Outcome.kept : Outcome.done);
+    else
+      reply.integer(
+        deletion.delete(id, request, group) === Outcome.kept ? Outcome.kept : Outcome.done,
+      );
   }
   deletion.report();
 }

@@ -310,7 +310,7 @@ function replyProgress(call: Call, found: Stream, group: ConsumerGroup): void {
   if (group.entriesRead === UNKNOWN_READ) reply.nil();
   else reply.integer(group.entriesRead);
   label(call, 'lag');
-  const lag = lagOf(found, group, call.speaksRedis);
+  const lag = lagOf(found, group, call);
   if (lag === null) reply.nil();
   else reply.integer(lag);
 }

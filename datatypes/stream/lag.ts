@@ -6,6 +6,7 @@
  */
 
 import { type Count, minus, oneMore, plus } from '../../protocol/bytes/int64.js';
+import type { Call } from '../command/call.js';
 import type { StreamId } from '../store/encodings/stream-id.js';
 import { type ConsumerGroup, UNKNOWN_READ } from './group.js';
 import type { Stream } from './value.js';
@@ -37,17 +38,22 @@ export function addedUpTo(stream: Stream, id: StreamId): Count {
 /**
  * How many entries the group has not read yet; null when that is unknown.
  *
- * @param asRedis - Redis lets a group before the first entry lag by the whole stream, whatever it has counted.
+ * Redis and Valkey 9.2 let a group before the first entry lag by the whole stream, whatever it has counted.
  */
-export function lagOf(stream: Stream, group: ConsumerGroup, asRedis: boolean): Count | null {
+export function lagOf(
+  stream: Stream,
+  group: ConsumerGroup,
+  { isValkey92, speaksRedis: asRedis }: Call,
+): Count | null {
   const { entriesAdded, firstId, length, maxDeletedId } = stream;
   if (entriesAdded === 0) return 0;
   const isBehindAll = group.lastId.compare(firstId) < 0 && maxDeletedId.compare(firstId) < 0;
   if (asRedis && (length === 0 || isBehindAll)) return length;
   if (group.entriesRead !== UNKNOWN_READ && !hasGapsAfter(stream, group.lastId)) {
-    // To Valkey, entries that were trimmed before the group read them are no lag.
+    if (isValkey92 && (length === 0 || group.lastId.compare(firstId) < 0)) return length;
+    // Entries that were trimmed before the group read them are no lag.
     const lag = minus(entriesAdded, group.entriesRead);
-    return lag < 0 || asRedis ? lag : Math.min(Number(lag), length);
+    return lag < 0 || asRedis || isValkey92 ? lag : Math.min(Number(lag), length);
   }
   const read = addedUpTo(stream, group.lastId);
   return read === UNKNOWN_READ ? null : minus(entriesAdded, read);

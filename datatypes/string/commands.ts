@@ -64,7 +64,7 @@ export const set = command(
           word('NX', { since: '2.6.12' }),
           word('XX', { since: '2.6.12' }),
           text('comparison-value', { token: 'IFEQ', since: '8.1.0', redisSince: '8.4.0' }),
-          text('other-value', { token: 'IFNE', since: '9.2.0', redisSince: '8.4.0' }),
+          text('comparison-not-equal', { token: 'IFNE', since: '9.2.0', redisSince: '8.4.0' }),
         ],
         { optional: true },
       ),

@@ -21,7 +21,7 @@ import {
   notAnInteger,
 } from '../../protocol/refusals/strings.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
-import { double, integer, key, keyArg, oneOf, unixTime, word } from '../../protocol/spec.js';
+import { double, integer, key, keyArg, oneOf, text, unixTime, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
 import { type ExpireTime, expireNow, isAlreadyPast, notifyExpire } from '../command/expire-time.js';
@@ -128,7 +128,8 @@ function readOptions(call: Call): Options {
 /** The expire time that the request names: NEVER for PERSIST, and null for none. */
 function readLifetime(call: Call, { enx, lifetime }: Options): ExpireTime | null {
   const expires = lifetime !== undefined && !call.is(lifetime, 'persist');
-  if (enx !== undefined && !expires) throw ENX_WITHOUT_EXPIRY;
+  if (enx !== undefined && !expires)
+    throw lifetime === undefined || call.speaksRedis ? ENX_WITHOUT_EXPIRY : SYNTAX_ERROR;
   if (!expires) return lifetime === undefined ? null : NEVER;
   const unit = SetOption[call.word(lifetime) as 'ex' | 'px' | 'exat' | 'pxat'];
   return readExpireAt(call, lifetime + 1, unit, 'increx');
@@ -229,20 +230,12 @@ export const increx = command(
     keys: [key(1, ['RW', 'access', 'update'])],
     args: [
       keyArg(),
-      oneOf('condition', [word('NX'), word('XX')], { since: '9.2.0', optional: true }),
-      oneOf(
-        'increment',
-        [integer('integer', { token: 'BYINT' }), double('float', { token: 'BYFLOAT' })],
-        { optional: true },
-      ),
-      double('lower-bound', { token: 'LBOUND', optional: true }),
-      double('upper-bound', { token: 'UBOUND', optional: true }),
-      word('SATURATE', { optional: true }),
+      oneOf('condition', [word('NX'), word('XX')], { actualSince: '9.2.0', optional: true }),
       oneOf(
         'expiration',
         [
-          integer('seconds', { token: 'EX' }),
-          integer('milliseconds', { token: 'PX' }),
+          integer('ex', { token: 'EX' }),
+          integer('px', { token: 'PX' }),
           unixTime('unix-time-seconds', { token: 'EXAT' }),
           unixTime('unix-time-milliseconds', { token: 'PXAT' }),
           word('PERSIST'),
@@ -250,6 +243,14 @@ export const increx = command(
         { optional: true },
       ),
       word('ENX', { optional: true }),
+      oneOf(
+        'increment',
+        [integer('integer', { token: 'BYINT' }), double('float', { token: 'BYFLOAT' })],
+        { optional: true },
+      ),
+      text('lowerbound', { token: 'LBOUND', optional: true }),
+      text('upperbound', { token: 'UBOUND', optional: true }),
+      word('SATURATE', { optional: true }),
     ],
     complexity: 'O(1)',
     summary:

@@ -12,7 +12,7 @@ import {
   LCS_NOT_STRINGS,
   LCS_TOO_LARGE,
 } from '../../protocol/refusals/strings.js';
-import { integer, key, keyArg, word } from '../../protocol/spec.js';
+import { integer, key, keyArg, oneOf, word } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
 import { HeapBytes } from '../heap.js';
@@ -175,8 +175,7 @@ export const lcs = command(
     args: [
       keyArg('key1'),
       keyArg('key2'),
-      word('LEN', { optional: true }),
-      word('IDX', { optional: true }),
+      oneOf('output', [word('LEN'), word('IDX')], { optional: true }),
       integer('min-match-len', { token: 'MINMATCHLEN', optional: true }),
       word('WITHMATCHLEN', { optional: true }),
     ],

@@ -5,6 +5,7 @@
 
 import { ByteQueue } from '../../protocol/bytes/byte-queue.js';
 import type { UrlLogin } from '../../protocol/connection.js';
+import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { MAX_CLIENTS } from '../../protocol/refusals/clients.js';
 import type { Request } from '../../protocol/request.js';
 import { encodeRequest } from '../../protocol/request-writer.js';
@@ -74,7 +75,8 @@ export class EngineConnection extends ProcessTransport {
 
   private open(): void {
     const { clients, context } = this.server;
-    if (clients.size < context.config.values.maxclients) {
+    const hasRoom = clients.size < context.config.values.maxclients;
+    if (hasRoom && !clients.priority.keepsOut(LOOPBACK_ADDRESS, clients.size)) {
       this.client = clients.connect(this);
       if (this.client.closed) this.end();
       return;

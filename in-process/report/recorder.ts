@@ -138,10 +138,10 @@ export class Recorder implements Tracer {
     clock.moveListeners?.add(this.clockMoves);
     rejections.listener = (one) => this.note(`${sentenceOf(one)}. ${one.remedy}.`);
     const observer = keyspace.observer;
-    const expired: KeyspaceObserver['expired'] = (database, ref) => {
+    const expired: KeyspaceObserver['expired'] = (database, ref, isActive) => {
       this.note('expired', database.id, [shortened(keyspace.entries.key(ref))]);
       this.ledger.expired(database, keyspace.entries.key(ref), keyspace.entries.expireAtMs(ref));
-      observer.expired(database, ref);
+      observer.expired(database, ref, isActive);
     };
     const fieldsExpired: KeyspaceObserver['fieldsExpired'] = (database, ref, fields) => {
       this.ledger.expired(database, keyspace.entries.key(ref));

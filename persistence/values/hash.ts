@@ -75,7 +75,7 @@ function writePairs(hash: SavedHash, out: RdbWriter): void {
   }
   const writePair = pairWriter(table, table.hasVolatileFields);
   out.length(size);
-  table.fields.forEach((ref) => {
+  table.forEach((ref) => {
     writePair(ref, out);
   });
 }
@@ -172,7 +172,7 @@ function pairsReader(hasExpiry: boolean): ValueReader {
     const count = reader.length();
     if (reader.failed || count === 0) return reader.empty();
     const builder = new HashBuilder(keyspace, reader, metadata);
-    if (hasExpiry || count > keyspace.settings.hashMaxListpackEntries) {
+    if (count > keyspace.settings.hashMaxListpackEntries) {
       builder.hash.leaveListpack();
       const mayDropFields = hasExpiry && Boolean(metadata.dropFieldsBeforeMs);
       if (!mayDropFields) builder.hash.reserve(reader.plausible(count));
@@ -279,12 +279,13 @@ const AOF_WRITER: ValueRewriter = {
   },
 };
 
-/** Writes the fields that have a TTL, each with a request of its own, then the others. */
+/** Writes the fields that have a TTL, each with a request of its own, then the others. Ordered fields each get a request. */
 function rewriteWithExpiry(table: FieldTable, key: Uint8Array, out: AofRequests): void {
-  const { expiries, fields, size } = table;
-  fields.forEach((field) => {
-    if (table.expireTimeOf(field) !== NEVER) rewriteField(table, field, key, out);
+  const { expiries, fields, isOrdered, size } = table;
+  table.forEach((field) => {
+    if (isOrdered || table.expireTimeOf(field) !== NEVER) rewriteField(table, field, key, out);
   });
+  if (isOrdered) return;
   const writePair = fieldVisitor(table, pairRequests(key, out, size - expiries.size));
   fields.forEach((field) => {
     if (table.expireTimeOf(field) === NEVER) writePair(field);

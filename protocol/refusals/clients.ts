@@ -153,6 +153,11 @@ export function notWhileSubscribed(command: string): Refusal {
 
 export const MONITOR_NOT_ALLOWED = refusal('ERR', "MONITOR isn't allowed for DENY BLOCKING client");
 export const KEYS_FROM_MONITOR = refusal('ERR', "Replica can't interact with the keyspace");
+export const RESET_OF_LINK = refusal('ERR', 'can only reset normal client connections');
+export const NOT_A_COUNT = refusal(
+  'ERR',
+  'value is out of range, value must between 0 and 2147483647',
+);
 export const NOT_ZERO_OR_ONE = refusal('ERR', 'value is out of range, value must between 0 and 1');
 export const WAITAOF_WITHOUT_AOF = refusal(
   'ERR',

@@ -135,3 +135,7 @@ export const INVALID_CLUSTER_CURSOR = refusal('ERR', 'Invalid cursor');
 export const CURSOR_IN_OTHER_SLOT = refusal('ERR', 'Cursor slot mismatch with SLOT argument');
 
 export const REPEATED_SLOT = refusal('ERR', 'SLOT option can only be specified once');
+
+export function onlyWithPrimaries(subcommands: string) {
+  return refusal('ERR', `Please use ${subcommands} only with primaries.`);
+}

@@ -35,6 +35,7 @@ export const NO_SAVE_IN_PROGRESS = refusal(
   'ERR',
   'Background saving is currently not in progress or scheduled',
 );
+export const CANCEL_WITH_OPTIONS = refusal('ERR', 'Cancel cannot be combined with other options');
 export const RELOAD_OPTIONS = refusal(
   'ERR',
   'DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.',

@@ -60,8 +60,6 @@ export const OWNERS_DIFFER = refusal(
   'Target node does not agree about current slot ownership',
 );
 
-export const NO_SUCH_MIGRATION = refusal('ERR', 'No such slot migration job');
-
 export const onlyForMigrations = (subcommand: string) =>
   refusal(
     'ERR',

@@ -162,13 +162,19 @@ function readAclFile(
     let error: string;
     if (isRole(line) && name !== undefined) {
       const role = users.makeRole(name);
-      const fault = roles.has(name) ? RuleFault.duplicateRole : faultOfRoleName(name);
+      const fault = faultOfRoleName(name);
+      if (fault !== undefined) error = `${place}: invalid role name '${name}': ${fault}. `;
+      else if (roles.has(name))
+        error = `WARNING: Duplicate role '${name}' found on line ${line.number}. `;
+      else
+        error = applyRules(
+          (all) => role.changeEach(all),
+          rules,
+          `${place}: Error in role '${name}'`,
+        );
       roles.set(name, role);
-      error = fault
-        ? `${place}: ${fault}. `
-        : applyRules((all) => role.changeEach(all), rules, place);
     } else if (keyword.toLowerCase() === 'role') {
-      error = `${place} should start with role keyword followed by the role name. `;
+      error = `${place}: role line requires a role name. `;
     } else if (keyword.toLowerCase() !== 'user' || name === undefined) {
       error = `${place} should start with user keyword followed by the username. `;
     } else if (hasBlanks(name)) {

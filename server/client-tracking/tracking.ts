@@ -119,7 +119,8 @@ export class Tracking implements KeyListener {
     const { cachingChosen, optIn, optOut } = tracking;
     if (optIn ? !cachingChosen : optOut && cachingChosen) return;
     const hasRoom = call.heap.mayRetain(KEY_BYTES * call.argc + call.request.spanBytes);
-    for (const { index } of findKeys(entry.command, call) ?? []) {
+    for (const { flags, index } of findKeys(entry.command, call) ?? []) {
+      if (flags.includes('not_key')) continue;
       // A key that there is no room to remember is invalidated right after the reply.
       if (hasRoom) this.table.add(call.text(index), client.id);
       else this.sendLater(client, copied(call.bytes(index)));
@@ -153,8 +154,10 @@ export class Tracking implements KeyListener {
     this.stopListening();
   }
 
-  /** SWAPDB invalidates nothing, as in Valkey: the table does not tell databases apart. */
-  swapped(): void {}
+  /** The table does not tell databases apart, so everything is invalid. */
+  swapped(): void {
+    this.flushed();
+  }
 
   unitEnded(): void {
     if (this.pending.length === 0) return;

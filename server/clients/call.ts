@@ -5,7 +5,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import type { Keyspace } from '../../datatypes/keyspace/keyspace.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
-import type { Versioned } from '../../protocol/versions.js';
+import { VALKEY_9_2, type Versioned } from '../../protocol/versions.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
 import type { BlockedRequest } from './state/blocked-request.js';
@@ -54,6 +54,11 @@ export class ClientCall extends Call {
     return this.mustObey
       ? this.replaysRedis || (emulation.followsRedis && this.client.isPrimary)
       : emulation.name === 'redis';
+  }
+
+  override get isValkey92(): boolean {
+    if (!this.mustObey) return this.emulation.isValkey92;
+    return this.isFromForeignPrimary && this.originVersion >= VALKEY_9_2;
   }
 
   override predates(change: Versioned): boolean {

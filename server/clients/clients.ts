@@ -3,6 +3,7 @@
 import { ReplyWriter } from '../../protocol/reply.js';
 import type { ServerContext } from '../context/context.js';
 import { type ClientUsage, describeClient, identifyClient } from './description.js';
+import { PriorityClients } from './priority.js';
 import { ReplyBuffers, type WaitingOutput, withStream } from './reply-buffers.js';
 import { ResumeQueue } from './resume-queue.js';
 import { Client, INTERNAL_CLIENT_ID } from './state/client.js';
@@ -20,6 +21,7 @@ export interface ClientsParts {
 }
 
 export class Clients {
+  readonly priority: PriorityClients;
   tracer: Tracer | null = null;
   /** The client whose turn it is: its replies are written to `reply`. */
   serving: Client | null = null;
@@ -51,6 +53,7 @@ export class Clients {
     this.toResume = new ResumeQueue(context.lifecycle);
     this.reply = new ReplyWriter(context.arena);
     const { config } = context;
+    this.priority = new PriorityClients(config);
     config.onChange('proto-max-bulk-len', () => this.bulkLimitChanged());
     config.onChange('min-string-size-avoid-copy-reply', () => this.copyLimitChanged());
     this.copyLimitChanged();
@@ -104,15 +107,17 @@ export class Clients {
     const isWorn = client.id % RENEW_EVERY === 0 && this.byId.size < RENEW_EVERY;
     if (isWorn) this.byId = new Map(this.byId);
     this.byId.set(client.id, client);
+    this.priority.add(client);
     this.noteMemory(client);
     this.context.stats.connectionsReceived++;
     for (const listener of this.arrivalListeners) listener(client);
     return client;
   }
 
-  /** Takes a client off the list, while its connection goes on: another server has taken it over. */
+  /** Takes a client off the list. Its connection may go on, if another server has taken it over. */
   release(client: Client): void {
     this.byId.delete(client.id);
+    this.priority.remove(client);
   }
 
   /** Closes a connection now: what is still to be sent is dropped. */
@@ -134,7 +139,7 @@ export class Clients {
     client.stats.limitedBytes = 0;
     this.excludedBytes -= client.stats.excludedBytes;
     client.stats.excludedBytes = 0;
-    this.byId.delete(client.id);
+    this.release(client);
     for (const listener of this.departureListeners) listener(client);
   }
 

@@ -5,7 +5,7 @@ import { GrowingBytes, Label } from '../../protocol/bytes/growing-bytes.js';
 import type { WaitingOutput } from './reply-buffers.js';
 import type { Client } from './state/client.js';
 import { CAPABILITY_REDIRECT, type ClientIdentity } from './state/identity.js';
-import { memoryOf } from './state/memory.js';
+import { isServerLink, memoryOf } from './state/memory.js';
 import { countOf } from './state/subscriptions.js';
 
 const REDACTED = '*redacted*';
@@ -36,6 +36,7 @@ export function clientFlags(client: Client): string {
   if (options.isImportSource) flags += 'I';
   if (client.slotSource !== null) flags += 'i';
   if (client.isSlotTarget) flags += 'E';
+  if (client.isPrioritized || isServerLink(client)) flags += 'H';
   return flags === '' ? 'N' : flags;
 }
 

@@ -7,6 +7,7 @@
  *
  * Clients are also closed when a load or a primary's stream needs the part of V8's heap that they hold.
  */
+import { bytesWithin } from '../config/parameters/types.js';
 import type { ServerContext } from '../context/context.js';
 import type { Clients } from './clients.js';
 import type { Client } from './state/client.js';
@@ -104,8 +105,7 @@ export class ClientEviction {
   /** Infinite without a limit: also when it is a share of a `maxmemory` that is not set. */
   private get limitBytes(): number {
     const { maxmemory, maxmemoryClients } = this.context.config.values;
-    const { amount, unit } = maxmemoryClients;
-    const bytes = unit === 'percent' ? Math.floor((maxmemory * amount) / 100) : amount;
+    const bytes = bytesWithin(maxmemoryClients, maxmemory);
     return bytes === 0 ? Number.POSITIVE_INFINITY : Math.max(bytes, MIN_LIMIT_BYTES);
   }
 

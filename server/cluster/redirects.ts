@@ -3,6 +3,7 @@
  *
  * `cluster/routing.ts` decides. This collects what it asks of a request, and makes the error from its answer.
  */
+
 import { isInSameShard } from '../../cluster/node.js';
 import { fillServedSlots, type Route, routeOf } from '../../cluster/routing.js';
 import type { ClusterState } from '../../cluster/state.js';
@@ -16,13 +17,16 @@ import {
   TRY_AGAIN,
 } from '../../protocol/refusals/cluster.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
+import { redirectTo } from '../../protocol/refusals/replication.js';
 import type { Request } from '../../protocol/request.js';
 import { keySlot, SLOT_COUNT } from '../../protocol/slots.js';
 import type { BlockedRequest } from '../clients/state/blocked-request.js';
 import type { Client } from '../clients/state/client.js';
 import type { QueuedRequest } from '../clients/state/command-queue.js';
+import { CAPABILITY_REDIRECT } from '../clients/state/identity.js';
 import type { ClientModes } from '../clients/state/options.js';
 import type { Transaction } from '../clients/state/transaction.js';
+import type { Demands } from '../command-table/demands.js';
 import { mayHaveKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
@@ -96,6 +100,8 @@ export class Redirects {
     this.refreshState();
     if (this.isServedHere(entry, request)) return null;
     const { db, options, transaction } = client;
+    // It fails whatever the keys of its conditions are.
+    if (entry.isExec && request.argc > 1 && transaction?.isAborted) return null;
     const queued = transaction?.isOpen ? transaction : null;
     const { isAsking, readonlyMode } = options;
     const requests = requestsOf(client, { entry, request });
@@ -109,6 +115,29 @@ export class Redirects {
         );
     if (transaction !== null) transaction.slot = found?.slot ?? null;
     return found === null ? null : this.refusalFor(client, found.route);
+  }
+
+  /** A replica sends a request without keys to its primary, if it reads or writes data and the client can follow. */
+  refuseKeyless(
+    client: Client,
+    entry: CommandEntry,
+    request: Request,
+    { isRead, isWrite }: Demands,
+  ): Refusal | null {
+    const { config, emulation } = this.context;
+    const { primary } = this.parts.cluster.state.myself;
+    const canFollow = (client.identity.capabilities & CAPABILITY_REDIRECT) !== 0;
+    if (!canFollow || primary === null || !(isRead || isWrite) || !emulation.isValkey92)
+      return null;
+    const requests = requestsOf(client, { entry, request });
+    if (
+      client.options.readonlyMode ||
+      this.find(client.options, requests, client.db, isWrite) !== null
+    )
+      return null;
+    return redirectTo(
+      `${hostFor(client, primary, config.values) ?? ''} ${portFor(client, primary)}`,
+    );
   }
 
   /** The redirect for a blocked client whose slot has moved; null if it may go on waiting. */

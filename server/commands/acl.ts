@@ -160,15 +160,15 @@ const getuser = command(
     const user = server.acl.users.get(call.text(2));
     if (user === undefined) return reply.nil();
     if (call.predates({ since: '7.0.0' })) return replyRedis6User(call, user);
-    // Programs written for Valkey 9.1 expect seven fields.
-    reply.map(fieldsOf(call, user.ownSelectors[0]).length + (user.roles.length === 0 ? 3 : 4));
+    const showsRoles = call.isValkey92 || user.roles.length > 0;
+    reply.map(fieldsOf(call, user.ownSelectors[0]).length + (showsRoles ? 4 : 3));
     reply.text('flags');
     reply.set(user.flags.length);
     for (const flag of user.flags) reply.text(flag);
     reply.text('passwords');
     replyTexts(call, user.passwords);
     replyRights(call, user);
-    if (user.roles.length === 0) return;
+    if (!showsRoles) return;
     reply.text('roles');
     replyNames(call, user.roles);
   },

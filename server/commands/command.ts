@@ -167,7 +167,9 @@ function innerCall(call: ServerCall): ServerCall {
 function keysOfArguments(call: ServerCall, inner: ServerCall) {
   const entry = call.commands.resolve(inner.request);
   if (!entry || (entry.subcommands && inner.argc > 1)) throw INVALID_COMMAND;
-  if (!mayHaveKeys(entry.command)) throw NO_KEY_ARGUMENTS;
+  // Channels and cursors have a key spec only for their slot.
+  const onlyRoutes = entry.command.spec.keys?.every(({ flags }) => flags.includes('not_key'));
+  if (!mayHaveKeys(entry.command) || (onlyRoutes && call.isValkey92)) throw NO_KEY_ARGUMENTS;
   if (!entry.arityFits(inner.argc)) throw INVALID_ARGUMENT_COUNT_FOR_COMMAND;
   call.heap.reserve(inner.argc * HeapBytes.setEntry);
   const keys = [...(findKeys(entry.command, inner) ?? [])];

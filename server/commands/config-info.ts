@@ -48,7 +48,7 @@ export const configInfo = command(
     since: '9.2.0',
     arity: -3,
     flags: ['admin', 'loading', 'noscript', 'stale'],
-    args: [text('parameter', { multiple: true })],
+    args: [text('pattern', { multiple: true })],
     complexity: 'O(N) for N parameters.',
     summary: 'Returns the type, flags and allowed values of the parameters that match patterns.',
   },

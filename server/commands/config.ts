@@ -27,14 +27,14 @@ const ON_ALL_NODES = ['request_policy:all_nodes', 'response_policy:all_succeeded
 const HELP = [
   'GET <pattern>',
   '    Show the parameters whose names match a glob, with their values.',
-  'INFO <pattern> [<pattern> ...]',
-  '    Show the type, flags and possible values of parameters.',
   'SET <directive> <value>',
   '    Change parameters: all of them, or none.',
   'RESETSTAT',
   '    Set the counters of INFO to zero.',
   'REWRITE',
   '    Write the current settings to the file that the server started with.',
+  'INFO <pattern> [<pattern> ...]',
+  '    Show the type, flags and possible values of parameters.',
 ];
 
 const configGet = command(
@@ -50,7 +50,9 @@ const configGet = command(
     history: [['7.0.0', 'Several patterns may be given.']],
   },
   (call: ServerCall) => {
-    const found = call.server.context.config.get(call.textsFrom(2));
+    const found = call.server.context.config.get(
+      call.textsFrom(2).map((text) => (call.isValkey92 ? text.toLowerCase() : text)),
+    );
     call.reply.map(found.length);
     for (const [name, value] of found) {
       call.reply.latin1(name);
@@ -90,7 +92,7 @@ const configSet = command(
       enableProtectedConfigs === 'yes' || (enableProtectedConfigs === 'local' && isLocal(client));
     const apply = (): void => {
       const loading = dataset.isLoading || dataset.isAsyncLoading;
-      const refused = config.set(pairs, { protectedAllowed, loading });
+      const refused = config.set(pairs, { protectedAllowed, loading, isValkey92: call.isValkey92 });
       if (refused !== undefined) throw refused;
       warnOfUnusedSettings(
         config,

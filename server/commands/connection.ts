@@ -1,7 +1,8 @@
 /** PING, ECHO, SELECT, AUTH, QUIT and RESET. */
+
 import { command, FAST_PATH } from '../../datatypes/command/command.js';
 import { readInt32 } from '../../datatypes/command/options.js';
-import { NO_PASSWORD_SET } from '../../protocol/refusals/clients.js';
+import { NO_PASSWORD_SET, RESET_OF_LINK } from '../../protocol/refusals/clients.js';
 import {
   DB_OUT_OF_RANGE,
   NOT_AN_INTEGER,
@@ -12,6 +13,7 @@ import {
 import { integer, text } from '../../protocol/spec.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import type { Client } from '../clients/state/client.js';
+import { isServerLink } from '../clients/state/memory.js';
 import { ClientModes } from '../clients/state/options.js';
 import type { Server, ServerCall } from '../server.js';
 import { hello } from './hello.js';
@@ -139,6 +141,7 @@ const reset = command(
     summary: 'Restores this connection to its initial state.',
   },
   (call: ServerCall) => {
+    if (isServerLink(call.client)) throw RESET_OF_LINK;
     resetClient(call.server, call.client);
     call.reply.resp = call.client.resp;
     call.reply.simple('RESET');

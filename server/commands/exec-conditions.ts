@@ -14,8 +14,8 @@ export const CONDITION_ARGUMENTS = oneOf(
   [
     block('ifeq', [keyArg(), text('value')], { token: 'IFEQ' }),
     block('ifne', [keyArg(), text('value')], { token: 'IFNE' }),
-    keyArg('absent-key', { token: 'NX', displayText: 'key' }),
-    keyArg('present-key', { token: 'XX', displayText: 'key' }),
+    keyArg('nonexisting-key', { token: 'NX' }),
+    keyArg('existing-key', { token: 'XX' }),
   ],
   { optional: true, multiple: true, since: '9.2.0' },
 );
@@ -48,10 +48,10 @@ export function conditionsHold(call: Call): boolean {
   return true;
 }
 
-/** The lookup has no effects: it counts no hit, sends no event, and does not delete an expired key. */
+/** The lookup counts no hit, and sends no event of a miss. */
 function holds(call: Call, keyAt: number): boolean {
-  const ref = call.db.entryOf(call.buffer, call.start(keyAt), call.end(keyAt));
-  const exists = ref !== NONE && !call.db.isExpired(ref);
+  const ref = call.db.peek(call.buffer, call.start(keyAt), call.end(keyAt));
+  const exists = ref !== NONE;
   if (!comparesValue(call, keyAt - 1)) return exists === call.is(keyAt - 1, 'xx');
   if (exists && call.keyspace.entries.type(ref) !== Type.string) {
     throw transactionRefused(WRONG_TYPE);

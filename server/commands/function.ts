@@ -48,7 +48,7 @@ const load = command(
     }
     const { scripts } = call.server;
     const code = scripts.args.text(call.request, last);
-    const name = scripts.functions.load(code, last > 2, !call.mustObey);
+    const name = scripts.functions.load(code, last > 2, !call.mustObey, call.isValkey92);
     call.effects.dirty++;
     call.reply.latin1(name);
   },

@@ -1,7 +1,9 @@
 /** HOTKEYS: the keys that are requested most. */
+
 import { type Command, command, container } from '../../datatypes/command/command.js';
 import { replyHelp } from '../../datatypes/command/help.js';
-import type { ServerCall } from '../server.js';
+import { keySlot } from '../../protocol/slots.js';
+import type { Server, ServerCall } from '../server.js';
 
 const SHARED = {
   group: 'server',
@@ -12,20 +14,27 @@ const SHARED = {
 } as const;
 const ADMIN = {
   ...SHARED,
-  flags: ['admin', 'loading', 'noscript', 'stale'],
+  flags: ['admin', 'loading', 'stale'],
   acl: ['dangerous'],
 } as const;
+
+/** A key's slot may have moved away since it was counted. */
+function isOfThisShard({ cluster }: Server, key: Buffer): boolean {
+  if (cluster === null) return true;
+  const { myself, slots } = cluster.state;
+  const slot = keySlot(key, 0, key.length);
+  return slots.importing.has(slot) || slots.ownerOf(slot)?.shardId === myself.shardId;
+}
 
 const get = command(
   {
     ...ADMIN,
     name: 'hotkeys|get',
-    tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
     complexity: 'O(N) for N keys in the reply.',
     summary: 'Returns the most requested keys in the last complete sampling window.',
   },
   ({ reply, server }: ServerCall) => {
-    const keys = server.hotKeys.hottest();
+    const keys = server.hotKeys.hottest().filter(({ key }) => isOfThisShard(server, key));
     reply.array(keys.length);
     for (const { key, db, qps } of keys) {
       reply.map(3);
@@ -43,7 +52,6 @@ const reset = command(
   {
     ...ADMIN,
     name: 'hotkeys|reset',
-    tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     summary: 'Clears the access counts and starts a new sampling window.',
   },
   ({ reply, server }: ServerCall) => {

@@ -3,6 +3,7 @@ import { type Command, command } from '../../datatypes/command/command.js';
 import { SYNTAX_ERROR } from '../../protocol/refusals/common.js';
 import {
   BARE_ERROR,
+  CANCEL_WITH_OPTIONS,
   DATASET_DROPPED,
   NO_SAVE_IN_PROGRESS,
   RDB_FILE_TAKEN,
@@ -62,9 +63,12 @@ const bgsave = command(
   },
   (call: ServerCall) => {
     const { server, reply } = call;
-    const maySchedule = call.argc === 2 && call.is(1, 'schedule');
     if (call.argc === 2 && call.is(1, 'cancel')) return cancel(call);
-    if (call.argc > 1 && !maySchedule) throw SYNTAX_ERROR;
+    if (call.argc > 2 && !call.isValkey92) throw SYNTAX_ERROR;
+    for (let i = 1; i < call.argc; i++) {
+      if (!call.is(i, 'schedule')) throw call.is(i, 'cancel') ? CANCEL_WITH_OPTIONS : SYNTAX_ERROR;
+    }
+    const maySchedule = call.argc > 1;
     if (server.rdbSave.inProgress) throw SAVE_IN_PROGRESS;
     if (server.context.dataset.isDropped) throw DATASET_DROPPED;
     requireRdbFile(server);

@@ -47,7 +47,7 @@ import { readZeroOrOne } from './wait.js';
 
 const OF_REPLICAS = {
   group: 'server',
-  flags: ['admin', 'no_async_loading', 'no_multi', 'noscript'],
+  flags: ['admin', 'no_async_loading', 'no_multi', 'noscript', 'stale'],
 } as const;
 const MAX_PORT = 65_535;
 const MAX_ADDRESS = 255;

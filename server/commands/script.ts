@@ -22,7 +22,7 @@ const load = command(
     name: 'script|load',
     since: '2.6.0',
     arity: 3,
-    flags: ['noscript', 'stale'],
+    flags: ['denyoom', 'noscript', 'stale'],
     tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
     args: [text('script')],
     complexity: 'O(N) to compile N bytes.',

@@ -34,7 +34,7 @@ const exec = command(
     group: 'transactions',
     since: '1.2.0',
     arity: -1,
-    flags: ['loading', 'movablekeys', 'no_mandatory_keys', 'noscript', 'skip_commandlog', 'stale'],
+    flags: ['loading', 'movablekeys', 'no_mandatory_keys', 'noscript', 'stale'],
     keys: [{ flags: ['RO', 'access'], begin: 'unknown', find: 'unknown' }],
     args: [CONDITION_ARGUMENTS],
     complexity: 'The total cost of the queued commands.',

@@ -3,7 +3,11 @@
 import { BLOCKING_IN_SCRIPTS } from '../../datatypes/command/blocking.js';
 import { command } from '../../datatypes/command/command.js';
 import { readMilliseconds } from '../../datatypes/command/options.js';
-import { NOT_ZERO_OR_ONE, WAITAOF_WITHOUT_AOF } from '../../protocol/refusals/clients.js';
+import {
+  NOT_A_COUNT,
+  NOT_ZERO_OR_ONE,
+  WAITAOF_WITHOUT_AOF,
+} from '../../protocol/refusals/clients.js';
 import { MUST_BE_POSITIVE } from '../../protocol/refusals/common.js';
 import { WAIT_ON_REPLICA, WAITAOF_ON_REPLICA } from '../../protocol/refusals/replication.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
@@ -27,7 +31,7 @@ const wait = command(
   (call: ServerCall) => {
     const { acknowledgements, context } = call.server;
     if (context.isReplica) throw WAIT_ON_REPLICA;
-    const wantedReplicas = Number(call.bigint(1));
+    const wantedReplicas = call.isValkey92 ? readCount(call, 1) : Number(call.bigint(1));
     const timeoutMs = readMilliseconds(call, 2);
     // In a script, those of its caller.
     const { writtenOffset } = call.client.origin.stats;
@@ -106,7 +110,14 @@ export function readZeroOrOne(call: ServerCall, i: number): number {
   return wanted;
 }
 
+function readCount(call: ServerCall, i: number): number {
+  const count = call.bigint(i);
+  if (count < 0n || count >= 2n ** 31n) throw NOT_A_COUNT;
+  return Number(count);
+}
+
 function readReplicas(call: ServerCall): number {
+  if (call.isValkey92) return readCount(call, 2);
   const wanted = Number(call.bigint(2, MUST_BE_POSITIVE));
   if (wanted < 0) throw MUST_BE_POSITIVE;
   return wanted;

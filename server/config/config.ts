@@ -38,6 +38,8 @@ export interface ConfigSetOptions {
   readonly loading?: boolean;
   /** Whether `enable-protected-configs` lets this client change protected parameters. */
   readonly protectedAllowed?: boolean;
+  /** Whether `Flags.newerCheck` applies. */
+  readonly isValkey92?: boolean;
 }
 
 /** The name of a module, a dot, and the name of one of its parameters. */
@@ -442,14 +444,14 @@ function readDefaults() {
 /** Why a parameter must not be changed, whatever the new value; undefined when it may. */
 function reasonToRefuse(
   parameter: Parameter<unknown>,
-  { givenName }: Change,
+  { givenName, value }: Change,
   earlier: readonly Change[],
   options: ConfigSetOptions,
 ): string | undefined {
   if (parameter.immutable) return "can't set immutable config";
   if (parameter.protected && !options.protectedAllowed) return "can't set protected config";
   if (earlier.some((change) => change.givenName === givenName)) return 'duplicate parameter';
-  return undefined;
+  return options.isValkey92 ? parameter.newerCheck?.(value) : undefined;
 }
 
 /** Whether the server keeps its data on disk by itself. */

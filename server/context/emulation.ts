@@ -98,6 +98,8 @@ export class Emulation {
   /** The pinned release, such as `6.2.6`; null if `emulate` has no version. */
   readonly release: string | null;
   readonly profile: Profile;
+  /** Whether the changes of Valkey 9.2 apply that break older programs. Redis has not made them. */
+  readonly isValkey92: boolean;
   /** Whether the replication stream comes from a Redis now, and whether it ever has. Each handshake tells. */
   followsRedis = false;
   hasFollowedRedis = false;
@@ -113,6 +115,7 @@ export class Emulation {
     this.name = productOf(values.emulate);
     this.release = releaseOf(values.emulate);
     this.values = values;
+    this.isValkey92 = this.name === 'valkey' && this.has({ since: '9.2.0' });
     this.profile = this.release === null ? PROFILES[this.name] : this.pinnedProfile(this.release);
     this.log = log;
     this.rejections = rejections;

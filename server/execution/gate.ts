@@ -41,7 +41,7 @@ export interface GateParts {
   readonly access: Pick<Access, 'refuse' | 'isLimited'>;
   readonly clients: Pick<Clients, 'closeNow'>;
   /** Null for a server without a cluster. */
-  readonly redirects: Pick<Redirects, 'refuse' | 'beginTurn'> | null;
+  readonly redirects: Pick<Redirects, 'refuse' | 'refuseKeyless' | 'beginTurn'> | null;
   readonly pause: Pick<ClientPause, 'scope'>;
   readonly maxmemory: Pick<Maxmemory, 'refuse'>;
   readonly snapshotWait: Pick<SnapshotWait, 'isLagging'>;
@@ -105,7 +105,8 @@ export class Gate {
     const redirected =
       parts.redirects === null
         ? parts.replicaLimits.redirect(client, demands)
-        : parts.redirects.refuse(client, entry, request, demands.isWrite);
+        : (parts.redirects.refuse(client, entry, request, demands.isWrite) ??
+          parts.redirects.refuseKeyless(client, entry, request, demands));
     // The rule also reports what a cluster rejects by itself.
     if (redirected !== null && redirected !== CROSS_SLOT) return redirected;
     const crossSlot =

@@ -10,7 +10,7 @@ import type { ClientCall } from '../clients/call.js';
 import { findKeys } from '../command-table/keys.js';
 import type { CommandEntry } from '../command-table/table.js';
 import type { ServerContext } from '../context/context.js';
-import { type KeyCount, KeySketch } from '../metrics/key-sketch.js';
+import { KeySketch } from '../metrics/key-sketch.js';
 
 const SETTINGS = [
   'hotkeys-top-k',
@@ -37,11 +37,11 @@ export class HotKeys {
   private sketch: KeySketch | null = null;
   /** On the scale of `Clock.elapsedMs`. */
   private windowStartMs = 0;
-  private lastWindow: readonly KeyCount[] = [];
+  private lastWindow: readonly HotKey[] = [];
 
   constructor(context: ServerContext) {
     this.context = context;
-    context.config.onChange(SETTINGS, () => this.reset());
+    context.config.onChange(SETTINGS, () => this.reset(true));
     context.effects.addDatabaseListener({
       flushed: (databases) => this.forget(databases),
       swapped: () => {},
@@ -49,11 +49,11 @@ export class HotKeys {
     this.reset();
   }
 
-  /** Forgets all counts, and begins a window. */
-  reset(): undefined {
+  /** Forgets the counts, and begins a window. @param keepsLast - Whether the last whole window stays. */
+  reset(keepsLast = false): undefined {
     const { clock, config, keyspace } = this.context;
     this.sketch = null;
-    this.lastWindow = [];
+    this.lastWindow = this.lastWindow.slice(0, keepsLast ? config.values.hotkeysTopK : 0);
     this.gap = 0;
     if (config.values.hotkeysTopK === 0) return;
     this.windowStartMs = clock.elapsedMs();
@@ -76,15 +76,9 @@ export class HotKeys {
   }
 
   /** The keys of the last whole window, the hottest first. */
-  hottest(): HotKey[] {
-    const { hotkeysSamplingPercentage, hotkeysWindowSeconds } = this.context.config.values;
+  hottest(): readonly HotKey[] {
     this.closeWindowIfDue();
-    const scale = 100 / hotkeysSamplingPercentage / hotkeysWindowSeconds;
-    return this.lastWindow.map(({ key, db, count }) => ({
-      key: Buffer.from(key, 'latin1'),
-      db,
-      qps: Math.round(count * scale),
-    }));
+    return this.lastWindow;
   }
 
   private closeWindowIfDue(): void {
@@ -93,7 +87,13 @@ export class HotKeys {
     const passed = Math.floor((clock.elapsedMs() - this.windowStartMs) / windowMs);
     if (passed === 0) return;
     // After two windows or more, the last whole one had no sample.
-    this.lastWindow = passed === 1 ? (this.sketch?.ranking() ?? []) : [];
+    const ranking = passed === 1 ? (this.sketch?.ranking() ?? []) : [];
+    const scale = (100 / config.values.hotkeysSamplingPercentage) * (1000 / windowMs);
+    this.lastWindow = ranking.map(({ key, db, count }) => ({
+      key: Buffer.from(key, 'latin1'),
+      db,
+      qps: Math.round(count * scale),
+    }));
     this.sketch = null;
     this.windowStartMs += passed * windowMs;
   }

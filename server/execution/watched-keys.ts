@@ -47,6 +47,7 @@ export class WatchedKeys implements KeyListener {
     }
     if (item.watchers.has(client)) return;
     item.watchers.set(client, this.hasExpired(item));
+    if (this.context.emulation.isValkey92) client.sharedNameBytes += end - start;
     if (transaction.watched.push(item) === 1) this.clientCount++;
   }
 
@@ -62,6 +63,7 @@ export class WatchedKeys implements KeyListener {
     if (watched === undefined || watched.length === 0) return;
     for (const item of watched) {
       item.watchers.delete(client);
+      if (this.context.emulation.isValkey92) client.sharedNameBytes -= item.key.length;
       if (item.watchers.size === 0) this.table.remove(item);
     }
     watched.length = 0;

@@ -26,6 +26,7 @@ export const CLIENTS: InfoSection = {
     const remainingMs = longest?.remainingMs ?? 0;
     const untilEndOfTime = INT64_MAX - BigInt(clock.now());
     return server.infoLines`connected_clients:${server.clients.size - server.replication.replicas.all.length}\r
+connected_priority_clients:${server.clients.priority.count}\r
 cluster_connections:${2 * otherNodes}\r
 maxclients:${server.context.config.values.maxclients}\r
 client_recent_max_input_buffer:${clientCron.inputPeak.at(nowMs)}\r

@@ -34,8 +34,12 @@ current_save_keys_total:${snapshot?.keysTotal ?? 0}\r
 
 function snapshots(server: Server): string {
   const { loading, rdbSave } = server;
+  // No snapshot forks. Like `total_forks`, this is what a Valkey with the same settings reports.
+  const kind = server.context.config.values.forklessPolicy === 'require-fork' ? 'fork' : 'forkless';
   return server.infoLines`rdb_changes_since_last_save:${server.context.effects.dirty}\r
 rdb_bgsave_in_progress:${rdbSave.inProgress ? 1 : 0}\r
+rdb_current_bgsave_type:${rdbSave.inProgress ? kind : 'none'}\r
+rdb_last_bgsave_type:${rdbSave.lastSeconds < 0 ? 'none' : kind}\r
 rdb_last_save_time:${Math.floor(rdbSave.lastSavedAtMs / 1000)}\r
 rdb_last_bgsave_status:${rdbSave.lastSucceeded ? 'ok' : 'err'}\r
 rdb_last_bgsave_time_sec:${rdbSave.lastSeconds}\r

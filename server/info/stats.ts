@@ -11,6 +11,19 @@ export const STATS: InfoSection = {
   lines: joined(traffic, keys, features, replies, events),
 };
 
+/** `repl-throttling-enabled` has no effect, so these are the values of a Valkey that has never throttled. */
+export const THROTTLING: InfoSection = {
+  name: 'throttling',
+  title: 'Throttling',
+  shown: 'all',
+  lines: () => `total_throttled_commands:0\r
+repl_throttle_rate:-1.00\r
+repl_throttle_activation_events:0\r
+repl_throttle_below_guardrail_secs:0\r
+repl_throttle_total_commands:0\r
+`,
+};
+
 export const DEBUG: InfoSection = {
   name: 'debug',
   title: 'Debug',
@@ -19,6 +32,8 @@ export const DEBUG: InfoSection = {
 eventloop_duration_cron_sum:${Math.floor(stats.cronUsec)}\r
 eventloop_duration_max:${Math.floor(stats.longestTurnUsec)}\r
 eventloop_cmd_per_cycle_max:${stats.mostCommandsInTurn}\r
+eventloop_priority_duration_max:0\r
+eventloop_priority_cmd_per_cycle_max:0\r
 io_threaded_reads_pending:0\r
 io_threaded_writes_pending:0\r
 `,
@@ -39,6 +54,7 @@ instantaneous_output_kbps:${toFixed(rates.outputKilobytesPerSecond, 2)}\r
 instantaneous_input_repl_kbps:${toFixed(rates.replicationInputKilobytesPerSecond, 2)}\r
 instantaneous_output_repl_kbps:${toFixed(rates.replicationOutputKilobytesPerSecond, 2)}\r
 rejected_connections:${stats.rejectedConnections}\r
+rejected_priority_connections:${stats.rejectedPriorityConnections}\r
 sync_full:${replication.syncs.full}\r
 sync_partial_ok:${replication.syncs.partial}\r
 sync_partial_err:${replication.syncs.refused}\r
@@ -122,6 +138,9 @@ eventloop_duration_sum:${Math.floor(stats.turnsUsec)}\r
 eventloop_duration_cmd_sum:${Math.floor(stats.commandsUsec)}\r
 instantaneous_eventloop_cycles_per_sec:${rates.turnsPerSecond}\r
 instantaneous_eventloop_duration_usec:${rates.usecPerTurn}\r
+eventloop_priority_cycles:0\r
+eventloop_priority_duration_sum:0\r
+eventloop_priority_duration_cmd_sum:0\r
 acl_access_denied_auth:${stats.denials.auth}\r
 acl_access_denied_cmd:${stats.denials.command}\r
 acl_access_denied_key:${stats.denials.key}\r

@@ -14,7 +14,7 @@ import { REPLICATION } from './replication.js';
 import type { InfoSection } from './section.js';
 import { SENTINEL } from './sentinel.js';
 import { SERVER } from './server.js';
-import { DEBUG, STATS } from './stats.js';
+import { DEBUG, STATS, THROTTLING } from './stats.js';
 import { TLS } from './tls.js';
 
 const SECTIONS: readonly InfoSection[] = [
@@ -34,6 +34,7 @@ const SECTIONS: readonly InfoSection[] = [
   CLUSTER_INFO,
   SCRIPTING_ENGINES,
   KEYSPACE,
+  THROTTLING,
   DEBUG,
 ];
 

@@ -7,10 +7,11 @@ export const TLS: InfoSection = {
   title: 'TLS',
   shown: 'all',
   lines({ context: { clock, network } }) {
-    const { server, client, ca } = network.tls.certificates;
+    const { server, alternate, client, ca } = network.tls.certificates;
     const nowMs = clock.now();
     return (
       certificateLines('server', server, nowMs) +
+      certificateLines('server_alt', alternate, nowMs) +
       certificateLines('client', client, nowMs) +
       certificateLines('ca', ca, nowMs)
     );

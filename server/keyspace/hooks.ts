@@ -89,8 +89,9 @@ export class KeyspaceHooks implements KeyspaceObserver {
     this.parts.blockedClients.keyRemoved(database, ref);
   }
 
-  expired(database: Database, ref: Ref): void {
-    const { effects, keyspace } = this.context;
+  expired(database: Database, ref: Ref, isActive: boolean): void {
+    const { effects, emulation, keyspace } = this.context;
+    if (isActive && emulation.isValkey92) effects.dirty++;
     const key = keyspace.entries.key(ref);
     this.propagateDeletion(database, key);
     effects.changedByServer(database, key);
@@ -98,7 +99,8 @@ export class KeyspaceHooks implements KeyspaceObserver {
   }
 
   fieldsExpired(database: Database, ref: Ref, fields: readonly Uint8Array[]): void {
-    const { effects, keyspace } = this.context;
+    const { effects, emulation, keyspace } = this.context;
+    if (emulation.isValkey92) effects.dirty += fields.length;
     const key = keyspace.entries.key(ref);
     effects.propagateBefore(database, ['HDEL', key, ...fields]);
     effects.changedByServer(database, key);

@@ -54,6 +54,8 @@ export interface MaxmemoryParts {
   readonly defragmentation: { work(requestBytes: number): void };
   /** Made later than this. */
   readonly modules: { reportKeyChanges(): void };
+  /** Made later than this. Its limit may be a share of `maxmemory`. */
+  readonly scripts: { limitCache(): void };
   /** Made later than this. */
   readonly cluster: { readonly cleaner: { releaseSome(): boolean } } | null;
 }
@@ -319,6 +321,7 @@ export class Maxmemory {
     // A container can be resized while it runs.
     this.memoryUsage.containerLimitBytes = containerLimit();
     this.onChange?.();
+    this.parts.scripts.limitCache();
     if (maxmemory === 0) return;
     const used = this.memoryUsage.usedBytes;
     if (maxmemory < used) {

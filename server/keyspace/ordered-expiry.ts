@@ -66,7 +66,7 @@ export class OrderedExpiry implements Deadlines {
     if (!keyspace.activeExpiry.mayRun) return this.drop();
     for (const ref of refsAt(database.expires, hash)) {
       if (keyspace.entries.expireAtMs(ref) < limitMs && !keyspace.isHidden(ref))
-        database.expire(hash, ref);
+        database.expire(hash, ref, true);
     }
     for (const ref of refsAt(database.keysWithVolatileFields, hash)) {
       if (!keyspace.isHidden(ref)) this.fields.expireBefore(database, ref, limitMs);

@@ -9,6 +9,7 @@ const NO_DENIALS = { auth: 0, command: 0, key: 0, channel: 0, 'tls-cert': 0, dat
 export class Stats {
   connectionsReceived = 0;
   rejectedConnections = 0;
+  rejectedPriorityConnections = 0;
   commandsProcessed = 0;
   netInputBytes = 0;
   netOutputBytes = 0;

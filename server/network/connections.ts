@@ -122,7 +122,8 @@ export class Connections {
     this.attempt(accepted, () => {
       if (path === '' && this.threads?.take(accepted, false)) return;
       this.logAccepted(path === '' ? peerOf(accepted) : `connection to ${path}`);
-      const refused = this.refuseClient(path === '' ? accepted.remoteAddress : LOCAL);
+      const refused =
+        path === '' ? this.refuseClient(accepted.remoteAddress) : this.refuseClient('', LOCAL);
       if (refused === null) this.serve(accepted, path);
       else this.refuse(accepted, refused);
     });
@@ -135,7 +136,7 @@ export class Connections {
     this.attempt(accepted, () => {
       if (this.threads?.take(accepted, true)) return;
       this.logAccepted(peerOf(accepted));
-      if (this.isFull) return this.refuseHandshake(accepted);
+      if (this.keepsOut(accepted.remoteAddress)) return this.refuseHandshake(accepted);
       this.countUntilClosed(accepted);
       this.handshakes.add(accepted);
       const remote = addressText(accepted.remoteAddress, accepted.remotePort);
@@ -162,7 +163,10 @@ export class Connections {
       const { clients, turns } = this.parts;
       this.logAccepted(peerOf(socket));
       const connection = new WebSocketTransport(channel, socket, (client) => turns.resume(client));
-      const refused = this.refuseClient(mayBeLocal ? socket.remoteAddress : '');
+      const refused = this.refuseClient(
+        socket.remoteAddress,
+        mayBeLocal ? socket.remoteAddress : '',
+      );
       if (refused !== null) return this.refuseThrough(connection, refused);
       const client = clients.connect(connection);
       connection.client = client;
@@ -222,16 +226,28 @@ export class Connections {
   }
 
   /** Whether no client may come beside so many. */
-  isFullWith(count: number): boolean {
+  private isFullWith(count: number): boolean {
     const { config, keyspace } = this.context;
     if (count >= config.values.maxclients) return true;
     // Not `retain`: whatever others have made the server remember, an operator must get in.
     return count >= FEW_CONNECTIONS && !keyspace.heap.hasRoom(CONNECTION_BYTES);
   }
 
-  /** Returns the error for a client that is not let in, otherwise null. */
-  private refuseClient(ip: string | undefined): Refusal | null {
-    return this.isFull ? MAX_CLIENTS : this.refuseByProtectedMode(ip);
+  /** Whether there is no room for a client from this address. A rejection of one with priority is counted. */
+  keepsOut(ip = '', count = this.count): boolean {
+    const { priority } = this.parts.clients;
+    if (!this.isFullWith(count)) return priority.keepsOut(ip, count);
+    if (priority.includes(ip)) this.context.stats.rejectedPriorityConnections++;
+    return true;
+  }
+
+  /**
+   * Returns the error for a client that is not let in, otherwise null.
+   *
+   * @param apparentIp - What protected mode takes for its address.
+   */
+  private refuseClient(ip: string | undefined, apparentIp = ip): Refusal | null {
+    return this.keepsOut(ip) ? MAX_CLIENTS : this.refuseByProtectedMode(apparentIp);
   }
 
   /** Protected mode: returns the error for a client from elsewhere, otherwise null. */
@@ -391,10 +407,10 @@ export class Connections {
   private acceptInThread(connection: ThreadedConnection): void {
     const { isSecure, remoteIp, remotePort } = connection;
     this.logAccepted(`${remoteIp}:${remotePort}`);
-    const { isFull } = this;
+    const isFull = isSecure && this.keepsOut(remoteIp);
     const refused = isSecure ? null : this.refuseClient(remoteIp);
     this.count++;
-    if (isSecure && isFull) return this.refuseHandshake(connection);
+    if (isFull) return this.refuseHandshake(connection);
     if (refused !== null) return this.refuseThrough(connection, refused);
     const { tcpKeepalive } = this.context.config.values;
     if (tcpKeepalive > 0) connection.keepAlive(tcpKeepalive);

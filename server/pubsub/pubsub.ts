@@ -94,6 +94,8 @@ export class Pubsub {
       this.clientCount++;
     }
     client.subscriptions[kind].set(topic.id, topic);
+    if (this.context.emulation.isValkey92 && !topic.clients.has(client))
+      client.sharedNameBytes += name.length;
     topic.clients.add(client);
   }
 
@@ -175,6 +177,7 @@ export class Pubsub {
 
   /** Takes a client off a topic, and drops the topic with its last subscriber. */
   private leave(client: Client, kind: TopicKind, topic: Topic): void {
+    if (this.context.emulation.isValkey92) client.sharedNameBytes -= topic.name.length;
     topic.clients.delete(client);
     if (topic.clients.size > 0) return;
     this.topics[kind].delete(topic.name);

@@ -15,6 +15,7 @@ import { ModuleHints } from '../context/module-hints.js';
 import { PinnedVersion } from '../versions/pinned-version.js';
 import { type RedisCore, redisFor } from './commands/redis.js';
 import { acceptRulesOfRedis, leftOutCommand } from './left-out.js';
+import { useOlderFlags } from './older-flags.js';
 import { emulateNestingErrors } from './transactions.js';
 
 /** The commands that Redis has otherwise, or alone, with the words that only its clients use. */
@@ -80,6 +81,7 @@ export class DialectCommands {
       };
     }
     emulateNestingErrors(commands, context.emulation);
+    if (!context.emulation.isValkey92) useOlderFlags(commands);
     this.pinned = context.emulation.release === null ? null : new PinnedVersion(context, commands);
   }
 

@@ -3,6 +3,7 @@ import type { HeapGuard } from '../../datatypes/heap.js';
 import { NameMap } from '../../protocol/bytes/name-map.js';
 import { TextMap, TextSet } from '../../protocol/bytes/text-map.js';
 import {
+  FUNCTION_TWICE,
   functionExists,
   LIBRARY_NOT_FOUND,
   libraryDoesNotCompile,
@@ -68,14 +69,20 @@ export class Functions {
    * @param source - One character per byte.
    * @param replaces - Whether it may replace a library of the same name.
    * @param isTimed - Whether its code has a time limit. Not if it was loaded before: by the primary, or before a save.
+   * @param ignoresCase - Whether two of its functions must not have names that differ only in case. Stored libraries may.
    * @returns The library's name.
    * @throws {Refusal} When it cannot be loaded. Nothing has changed then.
    */
-  load(source: string, replaces: boolean, isTimed = true): string {
+  load(source: string, replaces: boolean, isTimed = true, ignoresCase = false): string {
     const { name, code } = readLibrarySource(source);
     const former = this.byName.get(name);
     if (former !== undefined && !replaces) throw libraryExists(name);
     const library = this.read(name, source, code, isTimed);
+    const names = new TextSet();
+    for (const { name } of ignoresCase ? library.functions : []) {
+      if (names.has(name.toLowerCase())) throw FUNCTION_TWICE;
+      names.add(name.toLowerCase());
+    }
     this.checkNames([library], former === undefined ? [] : [former]);
     if (former !== undefined) this.remove(former);
     this.add(library);

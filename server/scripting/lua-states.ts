@@ -88,7 +88,7 @@ export class FunctionState {
     const library = new Table();
     registerConstants(library, parts.api);
     register(library, {
-      log: makeLogFunction(parts.api.log),
+      log: makeLogFunction(parts.api),
       register_function: makeRegisterFunction((made) => this.addFunction(made)),
     });
     const missing = globalsMetatable();

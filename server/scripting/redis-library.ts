@@ -76,7 +76,12 @@ function isNumeric(value: LuaValue): boolean {
 }
 
 /** Makes the function `log(level, message...)`. */
-export function makeLogFunction(log: LogWriter): NativeBody {
+export function makeLogFunction({
+  emulation,
+  log,
+}: Pick<RedisLibraryParts, 'emulation' | 'log'>): NativeBody {
+  // Since Lua is a module of Valkey, its lines have the module's name.
+  const prefix = emulation.profile.namesScripts ? '' : '<lua> ';
   return (thread) => {
     if (thread.argc < 2) return apiError(thread, 'server.log() requires two arguments or more.');
     const first = thread.arg(1);
@@ -88,10 +93,10 @@ export function makeLogFunction(log: LogWriter): NativeBody {
     const words: string[] = [];
     for (let i = 2; i <= thread.argc; i++) {
       const word = textOf(thread.arg(i));
-      if (word !== undefined) words.push(word);
+      if (word !== undefined || i === 2) words.push(word ?? '');
     }
     // With line breaks, a script could forge lines of the log.
-    log[level](fromByteString(words.join(' ')).replace(/[\r\n]/g, ' '));
+    log[level](prefix + fromByteString(words.join(' ')).replace(/[\r\n]/g, ' '));
     return 0;
   };
 }
@@ -182,7 +187,7 @@ export function openRedisLibrary(
   register(table, {
     call: (thread) => parts.calls.invoke(thread, true),
     pcall: (thread) => parts.calls.invoke(thread, false),
-    log: makeLogFunction(parts.log),
+    log: makeLogFunction(parts),
     error_reply: parts.emulation.has({ since: '7.0.0' }) ? errorReply : taggedReply('err'),
     status_reply: taggedReply('ok'),
     sha1hex,

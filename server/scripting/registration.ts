@@ -77,7 +77,7 @@ function readNamed(table: LuaTable): LibraryFunction {
       key,
       'named argument key given to server.register_function is not a string',
     );
-    switch (word) {
+    switch (word.toLowerCase()) {
       case 'function_name':
         name = textOf(value, namedProblem('function_name'));
         break;

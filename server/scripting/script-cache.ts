@@ -99,6 +99,7 @@ export class ScriptCache implements HeapCache {
   private sourceBytes = 0;
   private loadedCodeBytes = 0;
   private evalCodeBytes = 0;
+  private evalSourceBytes = 0;
 
   get size(): number {
     return this.byBody.size;
@@ -182,6 +183,7 @@ export class ScriptCache implements HeapCache {
     this.limitEvalCode(MAX_EVAL_CODE_BYTES - script.codeBytes);
     this.fromEval.set(script.sha, script);
     this.evalCodeBytes += script.codeBytes;
+    this.evalSourceBytes += script.sourceBytes;
   }
 
   /** Drops the code of all scripts from EVAL. Without any, evicts the oldest of them, if they can make up for `bytes`. */
@@ -190,12 +192,17 @@ export class ScriptCache implements HeapCache {
       this.limitEvalCode(0);
       return true;
     }
-    const evictable = [...this.fromEval.values()].reduce((sum, one) => sum + one.sourceBytes, 0);
+    const evictable = this.evalSourceBytes;
     if (evictable < bytes) return false;
     // Each call may cost a garbage collection, so it frees at least a quarter.
     const goal = this.sourceBytes - Math.max(bytes, evictable / 4);
     while (this.sourceBytes > goal) this.fromEval.pop();
     return true;
+  }
+
+  /** `maxmemory-scripts`: evicts the oldest scripts from EVAL, until those that are left have at most `bytes`. 0 is no limit. */
+  limitFromEval(bytes: number): void {
+    while (bytes > 0 && this.evalSourceBytes > bytes) this.fromEval.pop();
   }
 
   clear(): void {
@@ -225,6 +232,7 @@ export class ScriptCache implements HeapCache {
     const slot = script.body.length & (RECENT_SLOTS - 1);
     if (this.recent[slot]?.script === script) this.recent[slot] = null;
     this.sourceBytes -= script.sourceBytes;
+    this.evalSourceBytes -= script.sourceBytes;
     if (script.closure !== null) this.evalCodeBytes -= script.codeBytes;
   }
 }

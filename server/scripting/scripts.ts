@@ -32,6 +32,7 @@ import type { Clients } from '../clients/clients.js';
 import type { Replies } from '../clients/replies.js';
 import type { Client } from '../clients/state/client.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
+import { bytesWithin } from '../config/parameters/types.js';
 import type { ServerContext } from '../context/context.js';
 import type { Access } from '../execution/access.js';
 import type { Executor } from '../execution/executor.js';
@@ -124,6 +125,7 @@ export class Scripts implements ScriptHost {
     this.context = context;
     this.parts = parts;
     this.limits = new ScriptLimits(context, parts);
+    context.config.onChange('maxmemory-scripts', () => void this.limitCache());
     const { commands } = parts;
     const demands = new ScriptDemands((entry, request) => this.flagsOf(entry, request));
     for (const entry of commands.all) {
@@ -165,6 +167,12 @@ export class Scripts implements ScriptHost {
     return this.evalState === null ? 0 : LUA_STATE_BYTES + this.cache.codeBytes;
   }
 
+  /** As in Valkey, a new script is added afterwards, so that EVALSHA finds it however large it is. */
+  limitCache(): void {
+    const { maxmemory, maxmemoryScripts } = this.context.config.values;
+    this.cache.limitFromEval(bytesWithin(maxmemoryScripts, maxmemory));
+  }
+
   /** Returns the cached script for `body`, compiling it if necessary. @param isPinned - True for SCRIPT LOAD. */
   findOrCompile(body: string, isPinned: boolean, isRest: boolean): Script {
     const cached = this.cache.findByBody(body);
@@ -177,6 +185,7 @@ export class Scripts implements ScriptHost {
     const closure = this.compiled(() => this.evalEngine.compile(code, 'user_script'));
     const script = makeScript(body, closure, flags, isPinned);
     const { heap } = this.context.keyspace;
+    if (!isPinned && cached === undefined) this.limitCache();
     // EVAL runs its script even if there is no room to cache it.
     if (heap.mayRetain(script.sourceBytes + script.codeBytes)) this.cache.add(script);
     else if (isPinned) throw HEAP_FULL;

@@ -32,11 +32,17 @@ export interface Materials {
 /** The certificates that INFO shows: null where there is none. */
 export interface Certificates {
   readonly server: CertificateFacts | null;
+  readonly alternate: CertificateFacts | null;
   readonly client: CertificateFacts | null;
   readonly ca: CertificateFacts | null;
 }
 
-export const NO_CERTIFICATES: Certificates = { server: null, client: null, ca: null };
+export const NO_CERTIFICATES: Certificates = {
+  server: null,
+  alternate: null,
+  client: null,
+  ca: null,
+};
 
 const PROTOCOLS: ReadonlyMap<string, number> = new Map([
   ['tlsv1', constants.SSL_OP_NO_TLSv1],
@@ -58,16 +64,18 @@ export function readMaterials(values: ConfigValues): Materials {
   refuseMissing(values);
   const secureOptions = refusedProtocols(values.tlsProtocols);
   const server = readKeyPair(values, tlsCertFile, tlsKeyFile, values.tlsKeyFilePass);
+  const alternate = readAlternate(values, server);
   const authorities = readAuthorities(values);
   const common: SecureContextOptions = {
     ca: authorities.trusted,
     ciphers: readCiphers(values),
+    ...readGroups(values),
     minVersion: 'TLSv1',
     maxVersion: 'TLSv1.3',
     secureOptions,
   };
   const accepting: SecureContextOptions = {
-    ...server,
+    ...presented(server, alternate),
     ...common,
     dhparam: readKeyExchange(values),
     honorCipherOrder: values.tlsPreferServerCiphers,
@@ -81,9 +89,10 @@ export function readMaterials(values: ConfigValues): Materials {
     : null;
   return {
     accepting,
-    connecting: { ...(client ?? server), ...common },
+    connecting: { ...(client ?? presented(server, alternate)), ...common },
     certificates: {
       server: firstOf(server),
+      alternate: alternate && firstOf(alternate),
       client: client && firstOf(client),
       ca: firstToExpire(authorities.all),
     },
@@ -142,6 +151,36 @@ function readKeyPair(
     );
   }
   return pair;
+}
+
+/** A second certificate, for peers that do not support the algorithm of the first. */
+function readAlternate(values: ConfigValues, first: KeyPair): KeyPair | null {
+  const { tlsAltCertFile, tlsAltKeyFile, tlsAltKeyFilePass } = values;
+  if (tlsAltCertFile === '' && tlsAltKeyFile === '') return null;
+  if (tlsAltKeyFile === '') throw new TlsRefused('tls-alt-cert-file provided without a key');
+  if (tlsAltCertFile === '')
+    throw new TlsRefused('tls-alt-key-file provided without a certificate');
+  const second = readKeyPair(values, tlsAltCertFile, tlsAltKeyFile, tlsAltKeyFilePass);
+  const [one, other] = [first, second].map((pair) => createPrivateKey(pair).asymmetricKeyType);
+  // OpenSSL keeps one certificate for each algorithm.
+  if (one === other)
+    throw new TlsRefused('Primary and alternate certificates must use different key algorithms');
+  return second;
+}
+
+function presented(first: KeyPair, second: KeyPair | null): SecureContextOptions {
+  if (second === null) return first;
+  const pairs = [second, first];
+  return {
+    cert: pairs.map(({ cert }) => cert),
+    key: pairs.map(({ key, passphrase }) => ({ pem: key, passphrase })),
+  };
+}
+
+function readGroups({ tlsGroups }: ConfigValues): SecureContextOptions {
+  if (tlsGroups === '') return {};
+  tryOptions({ ecdhCurve: tlsGroups }, `Failed to configure TLS groups: ${tlsGroups}`, () => '');
+  return { ecdhCurve: tlsGroups };
 }
 
 function firstOf({ cert }: KeyPair): CertificateFacts | null {

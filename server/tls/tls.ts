@@ -21,6 +21,9 @@ export const TLS_REFUSED = 'Unable to update TLS configuration. Check server log
 
 /** Parameters that say how connections are encrypted. */
 const PARAMETERS: readonly ParameterName[] = [
+  'tls-alt-cert-file',
+  'tls-alt-key-file',
+  'tls-alt-key-file-pass',
   'tls-auto-reload-interval',
   'tls-ca-cert-dir',
   'tls-ca-cert-file',
@@ -32,6 +35,7 @@ const PARAMETERS: readonly ParameterName[] = [
   'tls-client-key-file-pass',
   'tls-cluster',
   'tls-dh-params-file',
+  'tls-groups',
   'tls-key-file',
   'tls-key-file-pass',
   'tls-prefer-server-ciphers',
@@ -164,7 +168,13 @@ export class Tls {
 function marksOf(values: ConfigValues): string {
   const { tlsCertFile, tlsKeyFile, tlsClientCertFile, tlsClientKeyFile } = values;
   const files = [tlsCertFile, tlsKeyFile, tlsClientCertFile, tlsClientKeyFile];
-  return [...files, values.tlsCaCertFile, values.tlsCaCertDir]
+  return [
+    ...files,
+    values.tlsAltCertFile,
+    values.tlsAltKeyFile,
+    values.tlsCaCertFile,
+    values.tlsCaCertDir,
+  ]
     .map((name) => (name === '' ? '' : markOf(filePath(values, name))))
     .join(' ');
 }

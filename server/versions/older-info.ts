@@ -12,6 +12,7 @@ const isPolicy = (tip: string): boolean => /^(request|response)_policy:/.test(ti
 
 /** For each version: the commands whose description was different before it, separated by spaces. */
 const BEFORE: Readonly<Record<string, Readonly<Record<string, Older>>>> = {
+  '9.2.0': { 'psync sync': ({ flags }) => ({ flags: flags.filter((flag) => flag !== 'stale') }) },
   '7.2.0': {
     'acl|deluser acl|save acl|setuser client|setname config|resetstat config|rewrite': ({
       tips = [],

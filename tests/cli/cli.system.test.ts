@@ -69,7 +69,7 @@ t.test('errors and warnings say what is wrong', async (t) => {
   ])
     t.matchStrict(await runClient(t, cli(`-p ${port} ${line}`)), { code, stderr }, line);
   t.matchStrict(await runClient(t, cli('-h')), { code: 0, stdout: /^Usage: valkey-ts cli/ });
-  t.matchStrict(await runClient(t, cli('-v')), { code: 0, stdout: /^valkey-cli 9\.1\.2 / });
+  t.matchStrict(await runClient(t, cli('-v')), { code: 0, stdout: /^valkey-cli 9\.2\.2 / });
 });
 
 t.test('a failed connection exits with 1 in every mode', async (t) => {

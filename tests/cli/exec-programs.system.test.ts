@@ -217,7 +217,7 @@ t.test('the programs run under the names that started them', OWN, async (t) => {
   const { words } = await shellIn(t, { 'sentinel.conf': '' }).sh(exec('--programs'), script);
   t.equal(
     words,
-    'redis-server valkey-sentinel redis-cli redis-server *:7000 sentinel valkey-cli 9.1.2 0',
+    'redis-server valkey-sentinel redis-cli redis-server *:7000 sentinel valkey-cli 9.2.2 0',
   );
 });
 

@@ -48,7 +48,7 @@ t.test('--version prints a line in the format that tools parse', async (t) => {
   for (const option of ['-v', '--version']) {
     const { code, stdout } = await startProgram(t, [option]).ended();
     t.equal(code, 0);
-    t.match(stdout, /^Valkey server v=9\.1\.2 sha=\w{8}:0 malloc=\S+ bits=64 build=\w{16} /);
+    t.match(stdout, /^Valkey server v=9\.2\.2 sha=\w{8}:0 malloc=\S+ bits=64 build=\w{16} /);
     t.ok(stdout.endsWith(` valkey-ts=${MANIFEST.version}\n`));
   }
 });
@@ -73,7 +73,7 @@ t.test('an invalid setting prints its line to standard error and exits with 1', 
   t.equal(stdout, '');
   t.equal(
     stderr,
-    '\n*** FATAL CONFIG FILE ERROR (Version 9.1.2) ***\n' +
+    '\n*** FATAL CONFIG FILE ERROR (Version 9.2.2) ***\n' +
       'Reading the configuration file, at line 2\n' +
       `>>> 'port "ten"'\n` +
       "argument couldn't be parsed into an integer\n",
@@ -98,7 +98,7 @@ t.test('the log lists the steps of the start', async (t) => {
   const { program, port } = await started(t);
   t.strictSame(messages(program.stdout()), [
     'oO0OoO0OoO0Oo Valkey is starting oO0OoO0OoO0Oo',
-    `Valkey version=9.1.2, bits=64, commit=00000000, modified=0, pid=${program.process.pid}, just started`,
+    `Valkey version=9.2.2, bits=64, commit=00000000, modified=0, pid=${program.process.pid}, just started`,
     'Configuration loaded',
     `Running mode=standalone, port=${port}.`,
     'Server initialized',
@@ -472,7 +472,7 @@ t.test('DEBUG SEGFAULT ends the program by that signal, and the log has a report
   const { signal, stdout } = await program.ended();
   t.equal(signal, 'SIGSEGV');
   t.match(stdout, '\n=== VALKEY BUG REPORT START');
-  t.match(stdout, '# valkey 9.1.2 crashed by signal: 11\n');
+  t.match(stdout, '# valkey 9.2.2 crashed by signal: 11\n');
   t.match(stdout, /\n------ STACK TRACE ------\n +at (Object\.)?segfault /);
   t.match(stdout, /\n------ INFO OUTPUT ------\n# Server\n/);
   t.match(stdout, /\n------ CLIENT LIST OUTPUT ------\nid=\d+ .* name=\*redacted\* /);
@@ -491,7 +491,7 @@ t.test('DEBUG PANIC and SIGABRT end the program by SIGABRT', async (t) => {
   program.process.kill('SIGABRT');
   const ended = await program.ended();
   t.equal(ended.signal, 'SIGABRT');
-  t.match(ended.stdout, '# valkey 9.1.2 crashed by signal: 6\n');
+  t.match(ended.stdout, '# valkey 9.2.2 crashed by signal: 6\n');
 });
 
 t.test('crash-log-enabled no leaves the report out', async (t) => {

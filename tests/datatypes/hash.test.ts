@@ -15,7 +15,7 @@ t.test('HSET counts only new fields', async (t) => {
   );
 });
 
-t.test('a hash becomes a hashtable by count, by length and by expiry', async (t) => {
+t.test('a hash becomes a hashtable by count and by length, but not by expiry', async (t) => {
   const { call } = await startServer(t);
   await call('HSET', 'small', 'a', 'x'.repeat(64));
   t.equal(await call('OBJECT', 'ENCODING', 'small'), 'listpack');
@@ -27,7 +27,7 @@ t.test('a hash becomes a hashtable by count, by length and by expiry', async (t)
   t.equal(await call('OBJECT', 'ENCODING', 'many'), 'hashtable');
   await call('HSET', 'timed', 'a', '1');
   await call('HEXPIRE', 'timed', '10', 'FIELDS', '1', 'a');
-  t.equal(await call('OBJECT', 'ENCODING', 'timed'), 'hashtable');
+  t.equal(await call('OBJECT', 'ENCODING', 'timed'), 'listpack');
 });
 
 t.test('a few long fields take less memory than a hash table, until there are many', async (t) => {

@@ -7,7 +7,7 @@ import t from 'tap';
 import { createServer } from '../../in-process/index.js';
 import { Random } from '../../runtime/random.js';
 import { closing } from '../helpers/closing.js';
-import { needReference } from '../helpers/reference.js';
+import { likeReference, needReference } from '../helpers/reference.js';
 import { SEED } from '../helpers/seeded.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
@@ -132,7 +132,7 @@ t.test(`${COUNT} random list commands do what they do on Valkey, SEED=${SEED}`, 
   if (reference === null) return;
   const server = await createServer({
     seed: 1,
-    config: { 'enable-debug-command': 'yes', save: '' },
+    config: { ...likeReference(), 'enable-debug-command': 'yes', save: '' },
   });
   t.teardown(() => server.close());
   const ours = closing(t, await connect(server.port));

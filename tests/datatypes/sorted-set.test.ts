@@ -91,7 +91,7 @@ async function compare(t: Test, { call }: StartedServer, model: Model, random: R
 slowTest('sorted sets of both encodings agree with a sorted list of pairs', async (t) => {
   for (const [entries, encoding] of [
     [1000, 'listpack'],
-    [0, 'skiplist'],
+    [0, 'btree'],
   ] as const) {
     const started = await startServer(t);
     const random = new Random(entries + 3);
@@ -113,22 +113,22 @@ slowTest('sorted sets of both encodings agree with a sorted list of pairs', asyn
 });
 
 t.test(
-  'a sorted set becomes a skiplist by count or length, and only STORE makes it a listpack again',
+  'a sorted set becomes a B+ tree by count or length, and only STORE makes it a listpack again',
   async (t) => {
     const { call } = await startServer(t);
     await call('CONFIG', 'SET', 'zset-max-listpack-entries', 3, 'zset-max-listpack-value', 5);
     await call('ZADD', 'z', 1, 'a', 2, 'b', 3, 'c');
     t.equal(await call('OBJECT', 'ENCODING', 'z'), 'listpack');
     await call('ZADD', 'z', 4, 'd');
-    t.equal(await call('OBJECT', 'ENCODING', 'z'), 'skiplist');
+    t.equal(await call('OBJECT', 'ENCODING', 'z'), 'btree');
     await call('ZREM', 'z', 'a', 'b');
-    t.equal(await call('OBJECT', 'ENCODING', 'z'), 'skiplist');
+    t.equal(await call('OBJECT', 'ENCODING', 'z'), 'btree');
     await call('ZUNIONSTORE', 'z', 1, 'z');
     t.equal(await call('OBJECT', 'ENCODING', 'z'), 'listpack');
     await call('ZADD', 'z', 9, 'longer');
-    t.equal(await call('OBJECT', 'ENCODING', 'z'), 'skiplist');
+    t.equal(await call('OBJECT', 'ENCODING', 'z'), 'btree');
     await call('ZADD', 'many', 1, 'a', 1, 'a', 1, 'a', 1, 'a');
-    t.equal(await call('OBJECT', 'ENCODING', 'many'), 'skiplist');
+    t.equal(await call('OBJECT', 'ENCODING', 'many'), 'btree');
   },
 );
 
@@ -215,7 +215,7 @@ t.test('a large sorted set of few long members needs little memory', async (t) =
   const { call } = await startServer(t);
   const usage = async () => Number(await call('MEMORY', 'USAGE', 'k'));
   await call('ZADD', 'k', 1, 'm'.repeat(100));
-  t.equal(await call('OBJECT', 'ENCODING', 'k'), 'skiplist');
+  t.equal(await call('OBJECT', 'ENCODING', 'k'), 'btree');
   const first = await usage();
   t.ok(first < 350, `${first} bytes for one member`);
   for (let i = 0; i < 99; i++) await call('ZADD', 'k', i, `m${i}`.padEnd(100, '-'));

@@ -13,7 +13,7 @@ import { storedFacts } from '../helpers/command-facts.js';
 import { meetsKnownFault } from '../helpers/known-faults.js';
 import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { SHARED_CATEGORIES, SHARED_COMMANDS, usesNewerSyntax } from '../helpers/newer.js';
-import { needReference } from '../helpers/reference.js';
+import { likeReference, needReference } from '../helpers/reference.js';
 import { comparisonOf, helpSyntax } from '../helpers/reply-comparison.js';
 import { RequestGenerator, type Words } from '../helpers/request-generator.js';
 import { COMMON_POOLS, keepInBounds, oneOf } from '../helpers/request-pools.js';
@@ -155,7 +155,10 @@ t.test('a seed with a hexadecimal score', LONG_RUN_ONLY, (t) => compareUsers(t, 
 async function compareUsers(t, seed: number, count = REGRESSION_COUNT): Promise<void> {
   const reference = await needReference(t, ['--databases', `${DATABASES}`]);
   if (reference === null) return;
-  const server = closing(t, await createServer({ seed: 1, config: { databases: DATABASES } }));
+  const server = closing(
+    t,
+    await createServer({ seed: 1, config: { ...likeReference(), databases: DATABASES } }),
+  );
   const random = new Random(seed);
   const generator = new RequestGenerator({
     random,

@@ -12,7 +12,8 @@ import { createServer } from '../../in-process/index.js';
 import { Random } from '../../runtime/random.js';
 import type { Server } from '../../server/server.js';
 import { closing } from '../helpers/closing.js';
-import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
+import { type CommandFacts, factsAt, storedFacts } from '../helpers/command-facts.js';
+import { CURRENT_POOLS, CURRENT_TEMPLATES } from '../helpers/current-requests.js';
 import {
   changesStreamUnseen,
   meetsKnownFault,
@@ -21,7 +22,12 @@ import {
 import { IS_SEARCH, LONG_RUN_ONLY, QUARTER, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
-import { needReference, type RunningReference } from '../helpers/reference.js';
+import {
+  isReferenceCurrent,
+  likeReference,
+  needReference,
+  type RunningReference,
+} from '../helpers/reference.js';
 import {
   comparisonOf,
   dumped,
@@ -132,6 +138,7 @@ const WEIGHTS: Readonly<Record<string, number>> = {
     hscan: 0,
     'config|set': 0,
     'config|get': 0,
+    'config|info': 0,
     'config|rewrite': 0,
     keys: 3,
   },
@@ -526,7 +533,7 @@ interface Peer {
   digest(key: string, type: string): Words;
 }
 
-const VALKEY: Peer = {
+const VALKEY_9_1: Peer = {
   name: 'Valkey',
   settings: SETTINGS,
   pools: {},
@@ -551,6 +558,21 @@ const VALKEY: Peer = {
   ],
   digest: (key) => ['DEBUG', 'DIGEST-VALUE', key],
 };
+
+/** It has none of the bugs in `known-faults.ts` that are fixed since 9.1.2. */
+const VALKEY_9_2: Peer = {
+  ...VALKEY_9_1,
+  pools: CURRENT_POOLS,
+  templates: CURRENT_TEMPLATES,
+  facts: factsAt,
+  correct: (replies) => replies,
+  missesChange: undefined,
+  // It gives this error for any unknown subcommand, and a pattern also finds our own parameters.
+  excuses: ([name, ...rest], _ours, theirs) =>
+    /^config info .*[*?[]/is.test([name, ...rest].join(' ')) ||
+    (/^debug$/i.test(name) && theirs.includes('only available for cluster')),
+};
+const VALKEY = isReferenceCurrent() ? VALKEY_9_2 : VALKEY_9_1;
 
 const seed = process.env.SEED === undefined ? SEED + QUARTER : SEED;
 for (const peer of [VALKEY, REDIS]) {
@@ -599,7 +621,11 @@ async function compare(t: Test, peer: Peer, seed: number, count: number): Promis
   const facts = await peer.facts(reference.port);
   const server = await createServer({
     seed: 1,
-    config: { ...peer.settings, ...OURS, emulate: peer.name.toLowerCase() },
+    config: {
+      ...peer.settings,
+      ...OURS,
+      ...(peer === REDIS ? { emulate: 'redis' } : likeReference()),
+    },
   });
   t.teardown(() => server.close());
   peer.imitate?.(t, server.engine);

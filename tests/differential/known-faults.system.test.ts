@@ -71,6 +71,10 @@ const STREAM_CHANGES = [
 
 /** A sparse HyperLogLog whose runs end after 8,192 of its 16,384 registers. */
 const HALF_HYPERLOGLOG = Buffer.from('HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x5f\xff', 'latin1');
+const CUT_HYPERLOGLOG = Buffer.from(
+  'HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x3f\x3f\x3f\x3e\x7f',
+  'latin1',
+);
 
 const FAULTS: readonly Fault[] = [
   ['ZADD takes hexadecimal scores', (on) => on.ask('ZADD z 0x10 m', 'ZINCRBY z -0x1p-1 m'), /15.5/],
@@ -148,6 +152,32 @@ const FAULTS: readonly Fault[] = [
     'trimmed entries are no lag',
     (on) => on.ask(...PENDING, 'XADD x 1-3 f v', 'XTRIM x MAXLEN 1', 'XINFO GROUPS x'),
     /lag :1$/,
+  ],
+  [
+    'SWAPDB invalidates what clients have cached',
+    async (on) => {
+      const tracker = await connect(on.port);
+      await tracker.pipeline([
+        ['HELLO', '3'],
+        ['CLIENT', 'TRACKING', 'on'],
+        ['GET', 'k'],
+      ]);
+      await on.ask('SWAPDB 0 1', 'SET k 1');
+      const push = `${await tracker.nextPush()}`;
+      tracker.close();
+      return push;
+    },
+    /invalidate\r\n_/,
+  ],
+  [
+    'a HyperLogLog that ends within a run is corrupt',
+    (on) => on.ask(['SET', 'h', CUT_HYPERLOGLOG], 'PFCOUNT h'),
+    /^-INVALIDOBJ/,
+  ],
+  [
+    'a BITFIELD that only lengthens its string touches WATCH',
+    (on) => on.ask('WATCH k', 'BITFIELD k OVERFLOW FAIL SET u2 100 9', 'MULTI', 'PING', 'EXEC'),
+    /^\*-1/,
   ],
   [
     'CONFIG GET keeps n beside A',
@@ -280,7 +310,7 @@ t.test('server.log() writes one line', async (t) => {
   const started = await startServer(t);
   const log = recordLog(started);
   await started.call('EVAL', "server.log(server.LOG_WARNING, 'one\\r\\ntwo')", 0);
-  t.match(log(), 'one  two');
+  t.match(log(), '<lua> one  two');
 });
 
 // What 9.1.2 finds here depends on uninitialized memory.

@@ -15,7 +15,7 @@ import { meetsKnownFault, withoutConsumers, withoutTrimLimit } from '../helpers/
 import { LONG_RUN_ONLY, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { RawReplica } from '../helpers/raw-replica.js';
-import { needReference } from '../helpers/reference.js';
+import { likeReference, needReference } from '../helpers/reference.js';
 import type { Words } from '../helpers/request-generator.js';
 import { keepInBounds, waitsLong } from '../helpers/request-pools.js';
 import { SEED } from '../helpers/seeded.js';
@@ -164,7 +164,7 @@ async function compare(
   const config = { appendonly: 'yes', appendfsync: 'no', dir: directory };
   const server = await createServer({
     seed,
-    config: { ...config, 'enable-debug-command': 'yes' },
+    config: { ...config, ...likeReference(), 'enable-debug-command': 'yes' },
   });
   const wire = await connect(server.port);
   t.teardown(async () => {

@@ -8,7 +8,7 @@ import { createServer } from '../../in-process/index.js';
 import { closing } from '../helpers/closing.js';
 import { type CommandFacts, storedFacts } from '../helpers/command-facts.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
-import { needReference } from '../helpers/reference.js';
+import { likeReference, needReference } from '../helpers/reference.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
 
 const NAMES = ['constructor', '__proto__', 'toString', 'hasOwnProperty'];
@@ -53,7 +53,10 @@ async function ask(wire: WireConnection, requests: readonly string[][]): Promise
 t.test('no command treats the inherited property names of objects specially', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = closing(t, await createServer({ config: { 'enable-debug-command': 'yes' } }));
+  const server = closing(
+    t,
+    await createServer({ config: { ...likeReference(), 'enable-debug-command': 'yes' } }),
+  );
   const wire = closing(t, await connect(server.port));
   const requests = [...storedFacts()]
     .filter(([name]) => !LEFT_OUT.test(name) && server.engine.commands.named(name) !== undefined)

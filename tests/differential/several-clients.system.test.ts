@@ -14,7 +14,7 @@ import { Random } from '../../runtime/random.js';
 import { closing } from '../helpers/closing.js';
 import { withoutConsumers } from '../helpers/known-faults.js';
 import { LONG_RUN_ONLY, longRunSize } from '../helpers/long-run.js';
-import { needReference, type RunningReference } from '../helpers/reference.js';
+import { likeReference, needReference, type RunningReference } from '../helpers/reference.js';
 import { SEED } from '../helpers/seeded.js';
 import { playSteps, type Step } from '../helpers/several-clients.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
@@ -217,6 +217,7 @@ async function compare(t, seed: number): Promise<void> {
   const server = await createServer({
     seed: 1,
     config: {
+      ...likeReference(),
       'notify-keyspace-events': EVENTS,
       'enable-debug-command': 'yes',
       databases: '2',

@@ -200,7 +200,7 @@ t.test('docs/commands.md is current', async (t) => {
 
 t.test('the syntax shows options, choices and repetition', async (t) => {
   t.match(page(), '`MSET key value [key value ...]`');
-  t.match(page(), '`EXPIRE key seconds [NX \\| XX \\| GT \\| LT]`');
+  t.match(page(), '`EXPIRE key seconds [NX \\| [XX] [GT \\| LT]]`');
   t.match(page(), '`LINSERT key <BEFORE \\| AFTER> pivot element`');
   t.match(page(), '[GET pattern [GET pattern ...]]');
 });

@@ -1,6 +1,7 @@
 /** Facts about commands from COMMAND and COMMAND DOCS, in a form that can be compared between two servers. */
 import { readFileSync } from 'node:fs';
-import type { ReplyValue } from '../../protocol/reply-decoder.js';
+import { Decoder, type ReplyValue } from '../../protocol/reply-decoder.js';
+import { connect } from './wire.js';
 
 /** Facts about one command, without prose (summary, complexity, history, notes), which differs from Valkey's. */
 export interface CommandFacts {
@@ -57,7 +58,16 @@ export function commandFacts(info: ReplyValue, docs: ReplyValue): Map<string, Co
   return facts;
 }
 
-/** The recorded facts of Valkey, by full name. */
+/** The facts of a running server. */
+export async function factsAt(port: number): Promise<Map<string, CommandFacts>> {
+  const wire = await connect(port);
+  const decoder = new Decoder();
+  for (const reply of await wire.pipeline([['COMMAND'], ['COMMAND', 'DOCS']])) decoder.add(reply);
+  wire.close();
+  return commandFacts(decoder.next() as ReplyValue, decoder.next() as ReplyValue);
+}
+
+/** The recorded facts of Valkey 9.1.2, by full name. */
 export function storedFacts(): ReadonlyMap<string, CommandFacts> {
   const file = new URL('../../../tests/fixtures/command-facts.jsonl', import.meta.url);
   const lines = readFileSync(file, 'utf8').trimEnd().split('\n');

@@ -3,6 +3,8 @@
  * tests/differential/known-faults.system.test.ts shows those that later versions have fixed, and the right behaviour.
  */
 
+import { isReferenceCurrent } from './reference.js';
+
 type Words = readonly string[];
 
 const INT32_MAX = 2 ** 31 - 1;
@@ -10,17 +12,13 @@ const INT32_MAX = 2 ** 31 - 1;
 const after = (words: Words, option: string) => words.filter((_, i) => words[i - 1] === option);
 
 /** Each gets a request in lower case, and tells whether 9.1.2 may answer it wrongly. */
-const FAULTS: Readonly<Record<string, (words: Words) => boolean>> = {
+const FIXED: Readonly<Record<string, (words: Words) => boolean>> = {
   'hexadecimal doubles are refused': (words) =>
     /^(z|geo|eval|fcall)/.test(words[0] ?? '') && words.some((word) => /^\(?[+-]?0x/.test(word)),
   'LSET cuts its index to 32 bits': ([name, , index]) =>
     name === 'lset' && Math.abs(Number(index)) > INT32_MAX,
   'a key named `fields` is taken for the option': ([name, key]) =>
     (name === 'hsetex' || name === 'hgetex') && key === 'fields',
-  'HSETEX loses a key that is named like a condition': ([name, key]) =>
-    name === 'hsetex' && /^f?[nx]x$/.test(key),
-  'the count of entries read overflows': (words) =>
-    after(words, 'entriesread').some((word) => /^922337203685477580[0-7]$/.test(word)),
   'a negative LIMIT offset counts from the end of a large sorted set': (words) =>
     /^z(rev)?range/.test(words[0] ?? '') && after(words, 'limit').some((word) => Number(word) < 0),
   'a term of 0 × inf makes the whole score of an intersection 0': (words) =>
@@ -31,7 +29,16 @@ const FAULTS: Readonly<Record<string, (words: Words) => boolean>> = {
     /^restore/.test(words[0] ?? '') && Number(words[2]) > 9.2e18 && !words.includes('absttl'),
 };
 
-/** Whether 9.1.2 may answer a request wrongly, so that it is no use for a comparison. */
+/** Those that 9.2.2 still has. */
+const UNFIXED: typeof FIXED = {
+  'HSETEX loses a key that is named like a condition': ([name, key]) =>
+    name === 'hsetex' && /^f?[nx]x$/.test(key),
+  'the count of entries read overflows': (words) =>
+    after(words, 'entriesread').some((word) => /^922337203685477580[0-7]$/.test(word)),
+};
+const FAULTS = isReferenceCurrent() ? UNFIXED : { ...FIXED, ...UNFIXED };
+
+/** Whether the reference may answer a request wrongly, so that it is no use for a comparison. */
 export function meetsKnownFault(words: Words): boolean {
   const lower = words.map((word) => word.toLowerCase());
   return Object.values(FAULTS).some((meets) => meets(lower));

@@ -1,5 +1,5 @@
 /**
- * What this server has beyond Valkey 9.1, the reference of the differential tests. They leave it out.
+ * What this server has beyond the reference of the differential tests, which is a Valkey 9.1 or 9.2. They leave it out.
  *
  * It is declared where it is defined: a command or an argument by a `since` of 9.2.0 or later or of `valkey-ts`,
  * and a parameter by `since` among its flags.
@@ -9,11 +9,14 @@ import { ACL_CATEGORIES, aclCategories } from '../../server/command-table/facts.
 import { COMMANDS } from '../../server/commands/index.js';
 import { ALL_NAMES, PARAMETERS, parameterNamed } from '../../server/config/parameters/table.js';
 import { storedFacts } from './command-facts.js';
+import { isReferenceCurrent } from './reference.js';
+
+const IS_CURRENT = isReferenceCurrent();
 
 /** Whether a `since` names a version after the reference's, or this server. */
-export function isNewer(since: string | undefined): boolean {
+export function isNewer(since: string | undefined, referenceMinor = IS_CURRENT ? 2 : 1): boolean {
   const [major = 0, minor = 0] = (since ?? '').split('.').map(Number);
-  return since === 'valkey-ts' || major > 9 || (major === 9 && minor > 1);
+  return since === 'valkey-ts' || major > 9 || (major === 9 && minor > referenceMinor);
 }
 
 const SPECS: ReadonlyMap<string, CommandSpec> = new Map(
@@ -39,18 +42,20 @@ export function isNewerCommand(name: string): boolean {
 
 export function isNewerParameter(name: string): boolean {
   const parameter = parameterNamed(name);
-  return parameter !== undefined && PARAMETERS.get(parameter)?.since !== undefined;
+  return parameter !== undefined && isNewer(PARAMETERS.get(parameter)?.since);
 }
 
 /** Parameters that take more values than the reference's, so that their errors differ too. */
-export const WIDENED_PARAMETERS: readonly string[] = [
-  'cluster-replica-no-failover',
-  'cluster-slave-no-failover',
-  'commandlog-reply-larger-than',
-  'commandlog-request-larger-than',
-  'notify-keyspace-events',
-  'rdbcompression',
-];
+export const WIDENED_PARAMETERS: readonly string[] = IS_CURRENT
+  ? []
+  : [
+      'cluster-replica-no-failover',
+      'cluster-slave-no-failover',
+      'commandlog-reply-larger-than',
+      'commandlog-request-larger-than',
+      'notify-keyspace-events',
+      'rdbcompression',
+    ];
 
 /** The names and aliases of the parameters that both servers have. */
 export const SHARED_PARAMETERS: readonly string[] = ALL_NAMES.filter(
@@ -73,6 +78,6 @@ export function usesNewerSyntax(request: readonly string[]): boolean {
   if (spec === undefined) return false;
   if (isNewer(spec.since)) return true;
   const arity = ARITIES.get(spec.name) ?? spec.arity;
-  if (arity !== spec.arity && words.length > arity) return true;
+  if (!IS_CURRENT && arity !== spec.arity && words.length > arity) return true;
   return newerTokens(spec.args).some((token) => words.includes(token));
 }

@@ -1,10 +1,8 @@
 /** How `emulate redis` differs from Redis 8.8, as far as random requests find it. docs/redis.md has the same list. */
-import { Redis } from 'ioredis';
 import type { Test } from 'tap';
-import type { ReplyValue } from '../../api/index.js';
 import { Stream } from '../../datatypes/stream/value.js';
 import type { Server } from '../../server/server.js';
-import { commandFacts } from './command-facts.js';
+import { factsAt } from './command-facts.js';
 import { needRedis } from './reference.js';
 import type { Words } from './request-generator.js';
 import { oneOf } from './request-pools.js';
@@ -119,13 +117,7 @@ export const REDIS = {
     [2, 'xinfo consumers released g'],
   ],
   start: (t, args) => needRedis(t, '8.8', args),
-  async facts(port: number) {
-    const client = new Redis({ port, host: '127.0.0.1', protocol: 2 });
-    const command = (...args: string[]) => client.call('COMMAND', ...args) as Promise<ReplyValue>;
-    const facts = commandFacts(await command(), await command('DOCS'));
-    client.disconnect();
-    return facts;
-  },
+  facts: factsAt,
   imitate: trimLikeRedis,
   withContext: (words: Words) => [words],
   correct: (replies: string[]) => replies,

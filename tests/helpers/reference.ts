@@ -96,6 +96,17 @@ function emulateOf(program: string): string {
   return `${text.startsWith('Redis') ? 'redis' : 'valkey'}@${/v=(\d+\.\d+)/.exec(text)?.[1]}`;
 }
 
+/** Whether the reference is a Valkey 9.2. CI has a 9.1. */
+export function isReferenceCurrent(): boolean {
+  const program = findReference()?.server;
+  return program !== undefined && emulateOf(program) === 'valkey@9.2';
+}
+
+/** The settings with which this server answers as the reference does: for a 9.2, the default. */
+export function likeReference(): { emulate?: 'valkey@9.1' } {
+  return isReferenceCurrent() ? {} : { emulate: 'valkey@9.1' };
+}
+
 /** Resolves when the server accepts connections; rejects if it ends before. */
 function untilReady(child: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {

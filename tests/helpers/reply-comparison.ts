@@ -2,6 +2,7 @@
 
 import { Decoder } from '../../protocol/reply-decoder.js';
 import { isNewerCommand, isNewerParameter } from './newer.js';
+import { isReferenceCurrent } from './reference.js';
 
 /** A way to compare two replies to the same request. */
 export interface Comparison {
@@ -52,7 +53,7 @@ const sorted: Comparison = {
 };
 
 /** Type bytes of payloads whose elements come in any order. */
-const UNORDERED_PAYLOADS = new Set([2, 4, 22]);
+const UNORDERED_PAYLOADS = new Set([2, 4, 22, 23]);
 const CHECKSUM_BYTES = 8;
 
 /** The type byte of hashes with fields that expire. */
@@ -71,10 +72,13 @@ function withoutTimes(text: string): string {
  * Payloads of DUMP: the same bytes, in any order for unordered types. Times of hash fields and of streams are ignored,
  * because one server runs a request some milliseconds before the other.
  */
-export const dumped = by((reply) => {
+export const dumped = by((given) => {
+  let reply = given;
   const start = reply.indexOf('\n') + 1;
   const type = reply.startsWith('$') ? reply.charCodeAt(start) : -1;
   const end = reply.length - CHECKSUM_BYTES - 2;
+  // Valkey 9.2 writes its newest RDB version, and we the oldest that has the type. The checksum covers it.
+  if (type >= 0 && isReferenceCurrent()) reply = `${reply.slice(0, end - 2)}${'\0'.repeat(12)}`;
   if (STREAMS.has(type)) return [withoutTimes(reply.slice(0, end))];
   if (!UNORDERED_PAYLOADS.has(type)) return [reply];
   if (reply.charCodeAt(start) === TIMED_HASH)
@@ -157,7 +161,7 @@ const kind = by((reply) => [reply.startsWith('$-1') ? 'nil' : reply.slice(0, 1)]
 
 /** Fields of INFO that only one of the servers has: about its build, its container, and modules. */
 const FIELDS_OF_ONE =
-  /^(valkey_ts_version|node_version|gcc_version|container_memory_limit|module:|engine_)/;
+  /^(valkey_ts_version|inexact_replayed_writes|forkless_|node_version|gcc_version|container_memory_limit|module:|engine_)/;
 /** Fields of INFO that must have the same value, except for times. */
 const COUNTING_FIELDS = new RegExp(
   `^(${[
@@ -244,6 +248,9 @@ const COMPARISONS: Readonly<Record<string, Comparison>> = {
   zscan: scanned,
   scan: scanned,
   hgetall: unordered,
+  phgetall: unordered,
+  phscan: unordered,
+  phprefixes: unordered,
   hkeys: unordered,
   hvals: unordered,
   hscan: scanned,

@@ -10,7 +10,7 @@ import type { Database } from '../../datatypes/keyspace/database.js';
 import { ENCODING_NAMES } from '../../datatypes/store/entry.js';
 import { createServer, type ValkeyServer } from '../../in-process/index.js';
 import { Destination } from '../../persistence/propagation.js';
-import { needReference, type RunningReference } from './reference.js';
+import { likeReference, needReference, type RunningReference } from './reference.js';
 import { helpSyntax } from './reply-comparison.js';
 import { connect, type WireConnection } from './wire.js';
 
@@ -46,7 +46,7 @@ export async function runOnBoth(
   if (reference === null) return null;
   const server = await createServer({
     seed: 1,
-    config: { 'notify-keyspace-events': EVENTS, 'enable-debug-command': 'yes' },
+    config: { ...likeReference(), 'notify-keyspace-events': EVENTS, 'enable-debug-command': 'yes' },
   });
   t.teardown(() => server.close());
   const real = await runReal(reference, script, resp);

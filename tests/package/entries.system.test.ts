@@ -23,7 +23,7 @@ function filesOf(target: string | Record<string, unknown>): string[] {
 t.test('The program in the package starts the server', async (t) => {
   const program = join(ROOT, bin['valkey-ts']);
   const said = execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' });
-  t.match(said, /^Valkey server v=9\.1\.2 /);
+  t.match(said, /^Valkey server v=9\.2\.2 /);
 });
 
 t.test('All files in `exports` exist', async (t) => {
@@ -50,7 +50,7 @@ t.test('import and require of the library return the same classes', async (t) =>
   t.equal(imported.ManualClock, required.ManualClock);
   const server = await imported.createServer({ listen: false });
   t.equal(await server.call('PING'), 'PONG');
-  t.match(await server.call('INFO', 'server'), /valkey_version:9\.1\.2/);
+  t.match(await server.call('INFO', 'server'), /valkey_version:9\.2\.2/);
   await server.close();
 });
 

@@ -18,7 +18,7 @@ import { Random } from '../../runtime/random.js';
 import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { fc } from '../helpers/properties.js';
-import { needReference } from '../helpers/reference.js';
+import { needVersion } from '../helpers/reference.js';
 import { startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
 import { connect } from '../helpers/wire.js';
@@ -230,7 +230,7 @@ t.test(
 );
 
 t.test('payloads of strings are identical to those of Valkey', async (t) => {
-  const reference = await needReference(t);
+  const reference = await needVersion(t, 'valkey@9.1');
   if (!reference) return;
   const { wire } = reference;
   const integers = fc
@@ -261,7 +261,7 @@ t.test('payloads of strings are identical to those of Valkey', async (t) => {
 });
 
 t.test('checkDumpPayload accepts the versions that Valkey does, and those of Redis', async (t) => {
-  const reference = await needReference(t);
+  const reference = await needVersion(t, 'valkey@9.1');
   if (!reference) return;
   const { wire } = reference;
   for (const mode of ['strict', 'relaxed']) {
@@ -282,7 +282,7 @@ t.test('checkDumpPayload accepts the versions that Valkey does, and those of Red
 });
 
 t.test('A count marked as an encoded string is its low six bits, as on Valkey', async (t) => {
-  const reference = await needReference(t);
+  const reference = await needVersion(t, 'valkey@9.1');
   if (!reference) return;
   const { port } = await startServer(t, { listen: true });
   const ours = closing(t, await connect(port));

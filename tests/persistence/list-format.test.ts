@@ -4,7 +4,7 @@ import t from 'tap';
 import { closing } from '../helpers/closing.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { rdbString, ZIPLIST_ELEMENTS, ziplist } from '../helpers/old-values.js';
-import { needReference } from '../helpers/reference.js';
+import { needVersion } from '../helpers/reference.js';
 import { seeded } from '../helpers/seeded.js';
 import { refusalOf, startServer } from '../helpers/server.js';
 import { slowTest } from '../helpers/slow.js';
@@ -106,7 +106,7 @@ function content(reply: string): Buffer {
 }
 
 t.test('payloads of lists are unchanged after RESTORE and DUMP on Valkey', async (t) => {
-  const reference = await needReference(t, ['--list-compress-depth', '1']);
+  const reference = await needVersion(t, 'valkey@9.1', ['--list-compress-depth', '1']);
   if (reference === null) return;
   const { port } = await startServer(t, { listen: true, config: { 'list-compress-depth': '1' } });
   const ours = closing(t, await connect(port));

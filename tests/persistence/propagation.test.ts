@@ -197,7 +197,7 @@ t.test('Changes of hash fields are propagated without fields that have expired',
   server.engine.context.effects.addSink(recorder);
   const time = String(clock.now() + 1000);
   await call('hexpire', 'h', '1', 'nx', 'fields', '2', 'old', 'a');
-  t.strictSame(recorder.take(), [`0 HPEXPIREAT h ${time} FIELDS 1 a`]);
+  t.strictSame(recorder.take(), [`0 HPEXPIREAT h ${time} nx FIELDS 1 a`]);
   await call('hpexpireat', 'h', time, 'fields', '2', 'b', 'old');
   t.strictSame(recorder.take(), [`0 HPEXPIREAT h ${time} FIELDS 1 b`]);
   await call('hpersist', 'h', 'fields', '2', 'old', 'a');

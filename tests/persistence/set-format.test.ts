@@ -4,7 +4,7 @@ import { latin1 } from '../../protocol/bytes/bytes.js';
 import { Random } from '../../runtime/random.js';
 import { dumpPayload } from '../helpers/dump-payload.js';
 import { LONG_RUN_ONLY } from '../helpers/long-run.js';
-import { needReference } from '../helpers/reference.js';
+import { needVersion } from '../helpers/reference.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { startServer } from '../helpers/server.js';
 import { connect, type WireConnection } from '../helpers/wire.js';
@@ -30,7 +30,7 @@ const SETS: readonly (readonly string[])[] = [
 const bulkOf = (reply: Uint8Array) => Buffer.from(reply.subarray(reply.indexOf(10) + 1, -2));
 
 async function both(t: Parameters<typeof needReference>[0]) {
-  const reference = await needReference(t, ['--sanitize-dump-payload', 'yes']);
+  const reference = await needVersion(t, 'valkey@9.1', ['--sanitize-dump-payload', 'yes']);
   if (reference === null) return null;
   const server = await createServer({ seed: 1, config: { 'enable-debug-command': 'yes' } });
   const ours = await connect(server.port);

@@ -3,7 +3,7 @@
  *
  *   word 0   reference count (the arena's)
  *   word 1   length of the field
- *   word 2   bits 0-29 length of an embedded value; 30 has an expire time; 31 has an external value
+ *   word 2   bits 0-10 length of an embedded value; 11-29 its ordinal (see `isOrdered`); 30 has an expire time; 31 has an external value
  *   byte 12  the field; behind it, aligned to a word:
  *            if there is an expire time, three words: ms since 1970, low and high half, and its index in `expiries`
  *            if the value is external, two words: its block, and its length
@@ -26,7 +26,10 @@ const FIELD_LAYOUT: KeyLayout = { keyOffset: 12, lengthWord: 1 };
 const FIELD_BYTE = 12;
 const EXPIRES = 1 << 30;
 const EXTERNAL = 1 << 31;
-const LENGTH = EXPIRES - 1;
+const ORDINAL_SHIFT = 11;
+const LENGTH = (1 << ORDINAL_SHIFT) - 1;
+const ORDINAL = EXPIRES - 1 - LENGTH;
+const MAX_ORDINAL = ORDINAL >>> ORDINAL_SHIFT;
 const EXPIRY_WORDS = 3;
 /** Longer values are external. */
 const MAX_EMBEDDED = 1024;
@@ -35,8 +38,9 @@ const ACCEPTED_WASTE_BYTES = 32;
 /** Where the bytes of an external value begin in its block. */
 const EXTERNAL_VALUE_BYTE = 4;
 const TWO_32 = 2 ** 32;
-/** The last word of the head: see `listId`. */
+/** Words of the head: see `listId`, and the ordinal of the next field, which is 0 unless the table `isOrdered`. */
 const LIST_ID_WORD = 1 + DICT_STATE_WORDS + EXPIRIES_STATE_WORDS;
+const ORDER_WORD = LIST_ID_WORD + 1;
 
 /** ms since 1970, or NEVER. A BigInt where a number would not be exact. */
 export type FieldExpireTime = number | bigint;
@@ -51,7 +55,7 @@ export class FieldTable extends Collection {
 
   constructor(memory: CollectionMemory) {
     const { arena } = memory;
-    super(arena, LIST_ID_WORD);
+    super(arena, ORDER_WORD);
     this.memory = memory;
     this.fields = new Dict(arena, FIELD_LAYOUT, memory.hash);
     this.expiries = new FieldExpiries(arena, {
@@ -88,6 +92,57 @@ export class FieldTable extends Collection {
 
   set listId(id: number) {
     this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + LIST_ID_WORD] = id;
+  }
+
+  /** Whether it remembers in which order its fields came. It then stands for a listpack, which has no place for expire times. */
+  get isOrdered(): boolean {
+    return this.nextOrdinal !== 0;
+  }
+
+  /** Can be turned on only while it is empty. */
+  set isOrdered(isOrdered: boolean) {
+    this.nextOrdinal = Number(isOrdered);
+  }
+
+  private get nextOrdinal(): number {
+    return this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + ORDER_WORD]!;
+  }
+
+  private set nextOrdinal(ordinal: number) {
+    this.arena.words[this.head >>> 16]![((this.head & 0xffff) << 2) + ORDER_WORD] = ordinal;
+  }
+
+  /** Visits the blocks of all fields, in their order if they have one. The visitor must not add or remove any. */
+  forEach(visit: (ref: Ref) => void): void {
+    if (!this.isOrdered) return void this.fields.forEach(visit);
+    const refs = this.inOrder();
+    for (let i = 0; i < refs.length; i++) visit(refs[i]!);
+  }
+
+  private inOrder(): readonly Ref[] {
+    const { size } = this;
+    const ordinalOf = (ref: Ref): number => (this.kind(ref) & ORDINAL) >>> ORDINAL_SHIFT;
+    const refs = new Array<Ref>(size);
+    // Unless a field has been removed, each one's place is known.
+    const isDense = this.nextOrdinal === size + 1;
+    let count = 0;
+    this.fields.forEach((ref) => {
+      refs[isDense ? ordinalOf(ref) - 1 : count++] = ref;
+    });
+    if (isDense) return refs;
+    refs.sort((one, other) => ordinalOf(one) - ordinalOf(other));
+    this.nextOrdinal = 1;
+    for (const ref of refs) this.number(ref);
+    return refs;
+  }
+
+  /** Gives a field the next ordinal. No other reader of its block looks at those bits. */
+  private number(ref: Ref): void {
+    this.setOrdinal(ref, this.nextOrdinal++ << ORDINAL_SHIFT);
+  }
+
+  private setOrdinal(ref: Ref, bits: number): void {
+    this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2] = (this.kind(ref) & ~ORDINAL) | bits;
   }
 
   /** Returns the block of the field `bytes[start, end)`, whose hash is `hash`, or NONE. It may have expired. */
@@ -163,6 +218,8 @@ export class FieldTable extends Collection {
     expiresSoon = false,
   ): Ref {
     this.listId = 0;
+    if (this.nextOrdinal > MAX_ORDINAL) this.inOrder();
+    if (this.nextOrdinal > MAX_ORDINAL) this.isOrdered = false;
     const spare = expiresSoon ? (-(end - start) & 3) + EXPIRY_WORDS * 4 : 0;
     const ref = this.newField(bytes, start, end, value, valueStart, valueEnd, expireTime, spare);
     try {
@@ -173,6 +230,7 @@ export class FieldTable extends Collection {
       this.release(ref);
       throw error;
     }
+    if (this.isOrdered) this.number(ref);
     return ref;
   }
 
@@ -242,10 +300,10 @@ export class FieldTable extends Collection {
     const base = (ref & 0xffff) << 4;
     const from = base + this.valueOffset(ref);
     const to = (this.extraWord(ref) + EXPIRY_WORDS) * 4;
-    if ((kind & EXTERNAL) !== 0 || to + kind > base + arena.capacity(ref)) return false;
+    if ((kind & EXTERNAL) !== 0 || to + (kind & LENGTH) > base + arena.capacity(ref)) return false;
     if (arena.references(ref) !== 1) return false;
     this.expiries.makeRoom();
-    moveBytes(arena.bytes[ref >>> 16]!, to, from, from + kind);
+    moveBytes(arena.bytes[ref >>> 16]!, to, from, from + (kind & LENGTH));
     arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2] = kind | EXPIRES;
     this.writeExpireTime(ref, expireTime);
     this.expiries.add(ref);
@@ -299,8 +357,9 @@ export class FieldTable extends Collection {
     return filled(new FieldTable(memory).create(), (copy) => {
       copy.fields.reserve(fields.size);
       fields.forEach((ref, hash) => {
-        copy.addCopy(hash, this, ref);
+        copy.setOrdinal(copy.addCopy(hash, this, ref), this.kind(ref) & ORDINAL);
       });
+      copy.nextOrdinal = this.nextOrdinal;
     });
   }
 
@@ -334,7 +393,7 @@ export class FieldTable extends Collection {
     return own + arena.capacity(arena.words[ref >>> 16]![this.externalWord(ref)]! >>> 0);
   }
 
-  private addCopy(hash: number, from: FieldTable, ref: Ref): void {
+  private addCopy(hash: number, from: FieldTable, ref: Ref): Ref {
     const { arena } = this;
     const page = arena.bytes[ref >>> 16]!;
     const words = arena.words[ref >>> 16]!;
@@ -343,14 +402,22 @@ export class FieldTable extends Collection {
     const expireTime = from.expireTimeOf(ref);
     if ((from.kind(ref) & EXTERNAL) === 0) {
       const value = ((ref & 0xffff) << 4) + from.valueOffset(ref);
-      this.add(hash, page, start, end, page, value, value + (from.kind(ref) & LENGTH), expireTime);
-      return;
+      return this.add(
+        hash,
+        page,
+        start,
+        end,
+        page,
+        value,
+        value + (from.kind(ref) & LENGTH),
+        expireTime,
+      );
     }
     const word = from.externalWord(ref);
     const block = words[word]! >>> 0;
     const value = arena.bytes[block >>> 16]!;
     const at = ((block & 0xffff) << 4) + EXTERNAL_VALUE_BYTE;
-    this.add(hash, page, start, end, value, at, at + words[word + 1]!, expireTime);
+    return this.add(hash, page, start, end, value, at, at + words[word + 1]!, expireTime);
   }
 
   private kind(ref: Ref): number {
@@ -471,7 +538,7 @@ export class FieldTable extends Collection {
     const spare = this.arena.capacity(ref) - offset - length;
     if (spare < 0 || spare > length + ACCEPTED_WASTE_BYTES) return false;
     if (this.arena.references(ref) !== 1) return false;
-    this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2] = (kind & EXPIRES) | length;
+    this.arena.words[ref >>> 16]![((ref & 0xffff) << 2) + 2] = (kind & ~LENGTH) | length;
     this.write(ref, ((ref & 0xffff) << 4) + offset, value, start, length);
     if (hasExpiry) {
       this.writeExpireTime(ref, expireTime);
@@ -485,6 +552,7 @@ export class FieldTable extends Collection {
     const was = (this.kind(ref) & EXPIRES) !== 0;
     const is = (this.kind(next) & EXPIRES) !== 0;
     if (!was && is) this.addExpiry(next);
+    this.setOrdinal(next, this.kind(ref) & ORDINAL);
     this.fields.replace(hash, ref, next);
     if (was && is) this.expiries.replace(this.placeOf(ref), next);
     else if (was) this.expiries.remove(this.placeOf(ref));

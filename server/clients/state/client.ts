@@ -49,6 +49,10 @@ export class Client {
   db: Database;
   resp: RespVersion = 2;
   isMonitor = false;
+  /** Whether it has come from one of the `priority-subnets`. */
+  isPrioritized = false;
+  /** The names of its watched keys and subscriptions, which clients share, in bytes; 0 before Valkey 9.2. */
+  sharedNameBytes = 0;
   /** Whether it is a replica: it has sent SYNC or PSYNC. */
   isReplica = false;
   /** Whether it is this server's primary: its requests have run there, so none of them is refused. */

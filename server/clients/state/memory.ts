@@ -18,6 +18,7 @@ export function memoryOf(client: Client): number {
     client.output.memoryBytes +
     client.identity.memoryBytes +
     subscriptionBytes(client) +
+    client.sharedNameBytes +
     (tracking?.prefixes.size ?? 0) * TRACKED_PREFIX_BYTES +
     (transaction?.memoryBytes ?? 0) +
     (waiting === null ? 0 : BLOCKED_BYTES + waiting.request.memoryBytes)
@@ -30,12 +31,13 @@ export function isServerLink({ isReplica, isSlotTarget, mustObey }: Client): boo
 }
 
 /**
- * The part of `memoryOf` that is not `used_memory`. Stored values that replies refer to are already counted in the
- * arena. A replica's output is mostly a snapshot, to which every eviction adds.
+ * The part of `memoryOf` that is not `used_memory`. Stored values that replies refer to, and shared names, are
+ * already counted once. A replica's output is mostly a snapshot, to which every eviction adds.
  */
-export function excludedBytesOf({ isReplica, output }: Client): number {
+export function excludedBytesOf({ isReplica, output, sharedNameBytes }: Client): number {
   if (isReplica) return output.unsentBytes;
-  return output.referencedBytes === 0 ? 0 : Math.min(output.referencedBytes, output.unsentBytes);
+  if (output.referencedBytes === 0) return sharedNameBytes;
+  return sharedNameBytes + Math.min(output.referencedBytes, output.unsentBytes);
 }
 
 /** The channels, keys and prefixes that a client subscribes to, watches, waits for or tracks. */

@@ -6,6 +6,7 @@
  */
 
 import type { ClusterNode } from '../../../cluster/node.js';
+import { countKeysInSlot } from '../../../datatypes/keyspace/slot-keys.js';
 import type { ImportedSlots } from '../../../persistence/rdb-encoder.js';
 import type { Snapshot } from '../../../persistence/snapshot.js';
 import type { Request } from '../../../protocol/request.js';
@@ -209,10 +210,12 @@ export class SlotMigrations {
     const ended = () => this.importEnded(job);
     const deleteKeys = (_: SlotJob, done: () => void) => {
       const { myself, slots } = state;
-      cleaner.clean(
-        [...ranges].filter((slot) => slots.ownerOf(slot) !== myself),
-        done,
-      );
+      const foreign = [...ranges].filter((slot) => slots.ownerOf(slot) !== myself);
+      const hasKeys = (slot: number): boolean =>
+        context.keyspace.databases.some((database) => countKeysInSlot(database, slot) > 0);
+      // The cleaner waits for the end of a pause. Only a failover needs the stream to stand still.
+      if (state.manualFailover === null && !foreign.some(hasKeys)) done();
+      else cleaner.clean(foreign, done);
     };
     const one = new SlotImport(context, { ...parts, debug, ended, deleteKeys }, job, client);
     this.imports.set(job, one);

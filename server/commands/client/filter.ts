@@ -32,7 +32,7 @@ export interface ClientFilter {
   skipSelf: boolean;
 }
 
-const FLAG_LETTERS = new Set('bcdeirtuxABEIMNOPRSTU');
+const FLAG_LETTERS = new Set('bcdeirtuxABEHIMNOPRSTU');
 const CAPABILITY_LETTERS = new Set('r');
 
 const KINDS: ReadonlyMap<string, ClientKind> = new Map([

@@ -17,6 +17,7 @@ import {
   FLUSHSLOTS_WITH_KEYS,
   INVALID_SLOT,
   INVALID_SLOT_OR_COUNT,
+  onlyWithPrimaries,
   slotIsBusy,
   slotIsRepeated,
   slotIsUnassigned,
@@ -78,14 +79,29 @@ function assign(
   replyWhenSaved(call, cluster);
 }
 
-const addSlots: NodeCommand = (call, cluster) => assign(call, cluster, listedSlots(call), true);
-const deleteSlots: NodeCommand = (call, cluster) => assign(call, cluster, listedSlots(call), false);
-const addSlotRanges: NodeCommand = (call, cluster) =>
-  assign(call, cluster, slotsInRanges(call), true);
-const deleteSlotRanges: NodeCommand = (call, cluster) =>
-  assign(call, cluster, slotsInRanges(call), false);
+/** @param names - For the error. */
+function requirePrimary({ isValkey92, server }: ServerCall, names: string): void {
+  if (isValkey92 && server.context.isReplica) throw onlyWithPrimaries(names);
+}
+
+const assigning =
+  (
+    names: string,
+    read: (call: ServerCall) => Iterable<SlotRange>,
+    isAdding: boolean,
+  ): NodeCommand =>
+  (call, cluster) => {
+    requirePrimary(call, names);
+    assign(call, cluster, read(call), isAdding);
+  };
+
+const addSlots = assigning('ADDSLOTS/DELSLOTS', listedSlots, true);
+const deleteSlots = assigning('ADDSLOTS/DELSLOTS', listedSlots, false);
+const addSlotRanges = assigning('ADDSLOTSRANGE/DELSLOTSRANGE', slotsInRanges, true);
+const deleteSlotRanges = assigning('ADDSLOTSRANGE/DELSLOTSRANGE', slotsInRanges, false);
 
 const flushSlots: NodeCommand = (call, cluster) => {
+  requirePrimary(call, 'FLUSHSLOTS');
   if (hasKeys(call)) throw FLUSHSLOTS_WITH_KEYS;
   cluster.now.change((state) => assignSlots(state, slotRanges(state.myself.slots), null));
   replyWhenSaved(call, cluster);

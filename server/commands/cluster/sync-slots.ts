@@ -5,7 +5,6 @@ import type { ClusterState } from '../../../cluster/state.js';
 import { SYNTAX_ERROR } from '../../../protocol/refusals/common.js';
 import {
   MIGRATION_ON_REPLICA,
-  NO_SUCH_MIGRATION,
   OWNERS_DIFFER,
   onlyForMigrations,
   SLOT_IS_IMPORTED,
@@ -101,6 +100,7 @@ function idAt(call: ServerCall, i: number): string {
 
 /** CLUSTER SYNCSLOTS FINISH STATE success|failed NAME id [MESSAGE text], in any order. */
 function finish(call: ServerCall, migrations: SlotMigrations): void {
+  if (!call.mustObey) throw onlyForMigrations('finish');
   const given = new Map<string, string>();
   for (let i = 3; i < call.argc; i += 2) {
     const word = call.word(i);
@@ -111,10 +111,8 @@ function finish(call: ServerCall, migrations: SlotMigrations): void {
   const name = given.get('name');
   const state = given.get('state')?.toLowerCase();
   if (name === undefined || state === undefined) throw SYNTAX_ERROR;
-  // A replica or an AOF may have lost track of a move, e.g. by a restart: its keys are deleted by other requests.
-  const isKnown = call.mustObey || migrations.jobs.some((job) => job.name === name);
-  if (!isKnown) throw NO_SUCH_MIGRATION;
   if (state !== 'success' && state !== 'failed') throw SYNTAX_ERROR;
+  // A replica or an AOF may have lost track of a move, e.g. by a restart: its keys are deleted by other requests.
   migrations.finish(name, state, given.get('message') ?? '');
   call.server.context.effects.forcePropagation();
   call.reply.ok();

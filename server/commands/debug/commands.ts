@@ -1,6 +1,8 @@
 /** DEBUG: subcommands for tests and for finding bugs. */
+
 import { type Command, command } from '../../../datatypes/command/command.js';
 import { replyHelp } from '../../../datatypes/command/help.js';
+import { encodingNameOf } from '../../../datatypes/keys/encoding-names.js';
 import { NONE, type Ref } from '../../../datatypes/store/arena.js';
 import { ENCODING_NAMES, NEVER, Type } from '../../../datatypes/store/entry.js';
 import { Destination } from '../../../persistence/propagation.js';
@@ -27,7 +29,10 @@ import { rewriteConfigFile } from '../../config/rewrite.js';
 import type { ServerCall } from '../../server.js';
 import { reloadAof, setFlushDelay } from './aof.js';
 import {
+  awaitSaves,
   closeLinks,
+  electionSetting,
+  replicaPriority,
   setCloseOnDrop,
   setDropFilter,
   skipRandomPings,
@@ -60,6 +65,10 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['assert', subcommand(0, 0, assertion)],
   ['change-repl-id', subcommand(0, 0, changeReplicationId)],
   ['close-cluster-link-on-packet-drop', subcommand(1, 1, setCloseOnDrop)],
+  ['cluster-failover-delay', subcommand(1, 1, electionSetting('failoverDelayMs'))],
+  ['cluster-failover-epoch', subcommand(1, 1, electionSetting('failoverEpoch'))],
+  ['bio-drain', subcommand(1, 1, awaitSaves)],
+  ['cluster-replica-priority', subcommand(1, 1, replicaPriority)],
   ['clusterlink', subcommand(3, 3, closeLinks)],
   ['client-enforce-reply-list', subcommand(1, 1, setEnforceReplyList)],
   ['config-rewrite-force-all', subcommand(0, 0, rewriteWholeConfig)],
@@ -74,6 +83,10 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['error', subcommand(1, 1, replyError)],
   // There is only one way to free a client here.
   ['force-free-primary-async', subcommand(1, 1, ({ reply }) => reply.ok())],
+  // A table that shrinks here never has to stop doing so.
+  ['hashtable-can-abort-shrink', subcommand(1, 1, ({ reply }) => reply.ok())],
+  // A client's entries go when it disconnects.
+  ['sweep-tracking-table', subcommand(0, 0, ({ reply }) => reply.ok())],
   ['help', subcommand(0, 0, help)],
   ['htstats', subcommand(1, 2, tableStats)],
   ['htstats-key', subcommand(1, 2, valueTableStats)],
@@ -216,7 +229,7 @@ function object(call: ServerCall): void {
   const length = isFast ? '' : ` serializedlength:${serializedLength(call, ref)}`;
   call.reply.simple(
     `Value at:0x${ref.toString(16)} refcount:${arena.references(ref)} ` +
-      `encoding:${ENCODING_NAMES[entries.encoding(ref)]}${length} ` +
+      `encoding:${encodingNameOf(call, ref)}${length} ` +
       `lru:${access} lru_seconds_idle:${idleSeconds}${describeQuicklist(call, ref, isFast)}`,
   );
 }

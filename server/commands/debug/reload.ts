@@ -1,4 +1,5 @@
 /** DEBUG RELOAD: saves the data and loads it again. */
+
 import {
   BARE_ERROR,
   DATASET_DROPPED,
@@ -6,6 +7,7 @@ import {
   RELOAD_FAILED,
   RELOAD_OPTIONS,
 } from '../../../protocol/refusals/persistence.js';
+import { persists } from '../../config/config.js';
 import { LoadFailure } from '../../persistence/loading.js';
 import type { ServerCall } from '../../server.js';
 
@@ -27,7 +29,8 @@ export function reload(call: ServerCall): void {
     server.loading.loadNow(rules);
   } catch (error) {
     if (!(error instanceof LoadFailure)) throw error;
-    if (!error.isHarmless) server.context.shutdown.end(1);
+    // It would otherwise save what is left of the data over the file.
+    if (!error.isHarmless && persists(config.values)) server.context.shutdown.end(1);
     throw RELOAD_FAILED;
   }
   if (options.has('noflush')) server.modules.fileMerged();

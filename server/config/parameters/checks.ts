@@ -1,6 +1,6 @@
 /** Checks of values. Each returns the error message for an invalid value; undefined for a valid one. */
 
-import { isIPv4, isIPv6 } from 'node:net';
+import { isIP, isIPv4, isIPv6 } from 'node:net';
 import { MAX_RETAINED_BYTES } from '../../../datatypes/heap.js';
 
 const TITLE_VARIABLES = [
@@ -70,6 +70,11 @@ export function announcedAddress(address: string): string | undefined {
   return NOT_IN_NODE_LINE.test(address)
     ? 'cluster-announce-ip contains invalid character'
     : undefined;
+}
+
+export function ipOrHostname(address: string): string | undefined {
+  if (isIP(address) !== 0 || /^[-.0-9A-Za-z]*$/.test(address)) return undefined;
+  return announcedAddress(address) ?? 'cluster-announce-ip is not a valid IP address or hostname';
 }
 
 /** Node cannot list the locales of the C library, so this accepts those that ICU knows. */

@@ -1,6 +1,14 @@
 /** Parameters of the cluster: identity, timeouts, slot migration. */
 
-import { announcedAddress, databaseCount, hostName, ipv4, ipv6, nodeName } from './checks.js';
+import {
+  announcedAddress,
+  databaseCount,
+  hostName,
+  ipOrHostname,
+  ipv4,
+  ipv6,
+  nodeName,
+} from './checks.js';
 import { INT_MAX, LONG_MAX, LONG_MIN, type Parameters, ULONG_MAX } from './parameter.js';
 import { bool, integer, memory, oneOf, optionalText, text } from './types.js';
 
@@ -14,7 +22,11 @@ export const cluster = {
   'cluster-ping-interval': integer(0, LONG_MAX, 0, { hidden: true }),
   'cluster-message-gossip-perc': integer(1, 100, 10, { hidden: true }),
   // Valkey allows the range of an unsigned long, but parses the value as a signed one.
-  'cluster-blacklist-ttl': integer(LONG_MIN, LONG_MAX, 60),
+  'cluster-blacklist-ttl': {
+    // Valkey casts to an unsigned type.
+    ...integer(LONG_MIN, LONG_MAX, 60),
+    facts: { type: 'numeric', range: [0, ULONG_MAX] },
+  },
   'cluster-manual-failover-timeout': integer(1, INT_MAX, 5000),
   'cluster-link-sendbuf-limit': memory(0, ULONG_MAX, 0),
   'cluster-require-full-coverage': bool(true),
@@ -32,7 +44,7 @@ export const cluster = {
   'cluster-slot-stats-enabled': bool(false),
   'cluster-preferred-endpoint-type': oneOf(['ip', 'hostname', 'unknown-endpoint'], 'ip'),
 
-  'cluster-announce-ip': optionalText({}, announcedAddress),
+  'cluster-announce-ip': optionalText({ newerCheck: ipOrHostname }, announcedAddress),
   'cluster-announce-port': integer(0, 65535, 0),
   'cluster-announce-tls-port': integer(0, 65535, 0),
   'cluster-announce-bus-port': integer(0, 65535, 0),

@@ -1,6 +1,7 @@
 /** The values of the `emulate` parameter: a product, optionally pinned to one of its versions. */
 
 import type { Emulate } from '../../../api/index.js';
+import { VERSION } from '../../../runtime/version.js';
 
 export type { Emulate } from '../../../api/index.js';
 
@@ -26,7 +27,7 @@ const RELEASES = {
   'valkey@8.2': '8.1.1',
   'valkey@9.0': '9.0.3',
   'valkey@9.1': '9.1.2',
-  'valkey@9.2': '9.2.0',
+  'valkey@9.2': VERSION,
 } satisfies Record<Exclude<Emulate, 'valkey' | 'redis'>, string>;
 
 export const EMULATE_VALUES = ['valkey', 'redis', ...Object.keys(RELEASES)] as readonly Emulate[];

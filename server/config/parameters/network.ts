@@ -65,6 +65,12 @@ export const network = {
   'tls-session-cache-size': integer(0, INT_MAX, 20_480),
   'tls-session-cache-timeout': integer(0, INT_MAX, 300),
   'tls-auto-reload-interval': integer(0, INT_MAX, 0),
+  ...since('9.2.0', {
+    'tls-alt-cert-file': optionalText(),
+    'tls-alt-key-file': optionalText(),
+    'tls-alt-key-file-pass': optionalText({ sensitive: true }),
+    'tls-groups': optionalText(),
+  }),
 
   'client-query-buffer-limit': memory(MEBIBYTE, LONG_MAX, 1024 * MEBIBYTE),
   'client-output-buffer-limit': outputBufferLimits(

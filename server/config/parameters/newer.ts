@@ -1,4 +1,4 @@
-/** Parameters of features of Valkey 9.2 that this server lacks. They are known, so that its configuration files load. */
+/** Parameters that Valkey 9.2 has added. */
 
 import { isIP } from 'node:net';
 import {
@@ -9,7 +9,7 @@ import {
   UINT_MAX,
   withoutEffect,
 } from './parameter.js';
-import { bool, integer, memoryOrPercent, oneOf, optionalText } from './types.js';
+import { bool, integer, memoryOrPercent, oneOf } from './types.js';
 
 function isSubnet(word: string): boolean {
   const [, address = '', bits = '0'] = /^([^/]+)(?:\/(\d+))?$/.exec(word) ?? [];
@@ -25,25 +25,22 @@ const SUBNETS: Parameter<string> = {
   read(words) {
     const text = words.join(' ').replace(/ +/g, ' ').trim();
     if (!text.split(/[, ]/).every((word) => word === '' || isSubnet(word))) {
-      throw new InvalidSetting('argument must be a list of IP addresses or CIDR subnets');
+      throw new InvalidSetting('Invalid IP address or CIDR subnet in priority-subnets');
     }
     return { value: text, text };
   },
   lines: ({ text }) => (text === '' ? [] : [text]),
 };
 
-export const newer = withoutEffect(
-  since('9.2.0', {
+export const newer = since('9.2.0', {
+  'maxclients-reserved': integer(0, UINT_MAX, 0),
+  'maxmemory-scripts': memoryOrPercent(0),
+  'priority-subnets': SUBNETS,
+  ...withoutEffect({
     'forkless-infrastructure-enabled': bool(false, { immutable: true }),
     'forkless-policy': oneOf(['require-fork', 'prefer-forkless'], 'require-fork'),
-    'maxclients-reserved': integer(0, UINT_MAX, 0),
-    'maxmemory-scripts': memoryOrPercent(0),
     'priority-preemptive-poll-interval-us': integer(0, INT_MAX, 2000),
-    'priority-subnets': SUBNETS,
     'repl-compression': oneOf(['no', 'yes', 'lz4', 'zstd'], 'no'),
     'repl-throttling-enabled': bool(false),
-    'tls-alt-cert-file': optionalText(),
-    'tls-alt-key-file': optionalText(),
-    'tls-alt-key-file-pass': optionalText({ sensitive: true }),
   }),
-);
+});

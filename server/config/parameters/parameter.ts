@@ -42,6 +42,8 @@ export interface Flags {
   readonly alwaysApplied?: boolean;
   /** The error of every CONFIG SET that would change the value: this server lacks the feature. */
   readonly refused?: string;
+  /** What Valkey 9.2 has begun to reject. Only CONFIG SET does so here, so that every older file loads. Returns the error. */
+  readonly newerCheck?: (text: string) => string | undefined;
   /** `none`: accepted and shown, but nothing reads it. docs/compatibility.md lists these parameters. */
   readonly effect?: 'none';
   /** Values that are accepted and shown, but do not do what they say, with what is done instead. */

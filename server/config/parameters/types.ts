@@ -191,6 +191,11 @@ function readMemoryOrPercent(word: string): MemoryOrPercent & { exact: bigint } 
   return { exact, amount: Number(exact), unit: signed < 0n ? 'percent' : 'bytes' };
 }
 
+/** The bytes of such a setting, whose percentage is one of `maxmemory`. */
+export function bytesWithin({ amount, unit }: MemoryOrPercent, maxmemory: number): number {
+  return unit === 'percent' ? Math.floor((maxmemory * amount) / 100) : amount;
+}
+
 export function memoryOrPercent(defaultValue: number, flags?: Flags): Parameter<MemoryOrPercent> {
   return {
     ...flags,

@@ -139,7 +139,12 @@ function run(
     commands.endCommand();
   }
   if (server.clients.isClosed) throw new BadRequest('ERR the server is closed', 503);
-  if (server.listener.connections.isFullWith(server.clients.size))
+  if (
+    server.listener.connections.keepsOut(
+      exchange.response.req.socket.remoteAddress,
+      server.clients.size,
+    )
+  )
     throw new BadRequest(MAX_CLIENTS.message, 503);
   if (isStream) new EventStream(exchange).start(commands);
   else new RestBatch(exchange, kind, format, commands).start();

@@ -19,7 +19,7 @@ import {
 import type { ReplicationPosition } from '../../../replication/replication-ids.js';
 import { nextIteration } from '../../../runtime/event-loop.js';
 import { systemErrorText } from '../../../runtime/strerror.js';
-import { REPLICATION_VERSION } from '../../../runtime/version.js';
+import { VERSION } from '../../../runtime/version.js';
 import type { Clients } from '../../clients/clients.js';
 import type { Client } from '../../clients/state/client.js';
 import type { ConfigValues } from '../../config/parameters/table.js';
@@ -177,6 +177,7 @@ export class PrimaryLink implements HandshakeHost {
 
   /** REPLICAOF NO ONE. Valkey: replicationUnsetPrimary. */
   promote(): void {
+    this.lastFullSyncMs = -1;
     this.context.dataset.changeRole(() => this.becomePrimary());
   }
 
@@ -241,7 +242,7 @@ export class PrimaryLink implements HandshakeHost {
       password: primaryauth,
       port: replicaAnnouncePort || this.parts.listener.portFor(this.settings.tlsReplication),
       address: replicaAnnounceIp,
-      version: REPLICATION_VERSION,
+      version: VERSION,
       nodeId: this.parts.cluster?.state.myself.id ?? '',
     };
   }

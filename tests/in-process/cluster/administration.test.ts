@@ -163,7 +163,7 @@ t.test('CLUSTER HELP tells of moves of slots', async (t) => {
   t.match(`${await first.call('CLUSTER', 'HELP')}`, /MIGRATESLOTS.*GETSLOTMIGRATIONS.*CANCELSLOT/);
 });
 
-t.test('An import that CLUSTER SYNCSLOTS FINISH ends as failed leaves no keys', async (t) => {
+t.test('A client cannot end an import, and one that is cancelled leaves no keys', async (t) => {
   const { clock, first, second } = await startTwo(t, { config: { 'enable-debug-command': 'yes' } });
   await second.call('SET', 'a', 'moves');
   await second.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
@@ -179,7 +179,10 @@ t.test('An import that CLUSTER SYNCSLOTS FINISH ends as failed leaves no keys', 
   await clock.advance(1000);
   t.equal(await first.call('CLUSTER', 'COUNTKEYSINSLOT', SLOT_OF_A), 1);
   const name = first.engine.slotMigrations?.jobs[0]?.name ?? '';
-  await first.call('CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'failed', 'NAME', name);
+  await t.rejects(first.call('CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'success', 'NAME', name), {
+    message: /only be used by slot migration clients/,
+  });
+  await second.call('CLUSTER', 'CANCELSLOTMIGRATIONS');
   await clock.advance(1000);
   t.equal(await first.call('DBSIZE'), 0);
 });

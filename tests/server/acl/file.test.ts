@@ -118,7 +118,7 @@ t.test('an unusable ACL file changes no user and leaves no temporary file', asyn
   const path = join(dir, 'users.acl');
   const { call } = await startServer(t, { config: { dir, aclfile: 'users.acl' } });
   for (const [text, reason] of [
-    ['role', /:1 should start with role keyword/],
+    ['role', /:1: role line requires a role name/],
     ['user a\0b on', /contains invalid characters/],
     ['user bob "on"', /quotes are read as part of the word/],
     ['user bob \u2013get', /\(U\+2013\) is read as part of a word/],

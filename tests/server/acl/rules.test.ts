@@ -79,6 +79,7 @@ t.test('ACL GETUSER shows each selector', async (t) => {
     ...['commands', '-@all +get', 'keys', '%R~a', 'channels', '', 'databases', 'alldbs'],
     'selectors',
     [['commands', '-@all +set', 'keys', '~b', 'channels', '', 'databases', 'db=2']],
+    ...['roles', []],
   ]);
   t.equal(await call('ACL', 'GETUSER', 'nobody'), null);
 });

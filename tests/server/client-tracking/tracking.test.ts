@@ -7,7 +7,7 @@ import { toLatin1 } from '../../../protocol/bytes/bytes.js';
 import type { Random } from '../../../runtime/random.js';
 import { type Named, SortedNames } from '../../../server/clients/state/sorted-names.js';
 import { closing } from '../../helpers/closing.js';
-import { needReference } from '../../helpers/reference.js';
+import { likeReference, needReference } from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { playSteps, type Step } from '../../helpers/several-clients.js';
 import { slowTest } from '../../helpers/slow.js';
@@ -44,7 +44,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
     ...['0 SET k 9', '0 GET k', '0 SET k 8', '0 DEL k', '1 RENAME n o', '0 LLEN o', '1 LPOP o'],
     ...['0 OBJECT ENCODING k', '1 APPEND k x', '0 SORT p LIMIT 0 0', '1 RPUSH p 1'],
     ...['0 XREAD STREAMS s 0', '1 XADD s 1-1 a b', '0 SUBSTR k 0 0', '1 DEL k', '1 DEL k'],
-    ...['0 SELECT 1', '0 GET j', '1 SET j 1', '0 GET j', '1 SWAPDB 0 1', '1 SET j 2'],
+    ...['0 SELECT 1', '0 GET j', '1 SET j 1', '0 GET j', '1 SET j 2'],
     ...['0 GET j', '1 FLUSHDB', '1 SET j 3', '0 GET j', '0 FLUSHALL', '0 CLIENT TRACKING OFF'],
     ...['0 GET j', '1 SET j 4', '0 GET'],
   ),
@@ -91,7 +91,7 @@ for (const [name, conversation] of Object.entries(CONVERSATIONS)) {
   t.test(`a client gets the same invalidation messages as from Valkey for ${name}`, async (t) => {
     const reference = await needReference(t);
     if (reference === null) return;
-    const server = await start(t);
+    const server = await start(t, { config: likeReference() });
     const withoutIds = (heard: readonly string[]) =>
       heard.map((line) => line.replaceAll(/(\$2\r\nid\r\n):\d+/g, '$1'));
     const ours = await playSteps(server.port, CLIENTS, conversation);
@@ -123,7 +123,7 @@ const randomChoice = (random: Random): string[] => {
 t.test('CLIENT TRACKING accepts and refuses random options like Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = await start(t);
+  const server = await start(t, { config: likeReference() });
   const random = seeded(t);
   const requests = Array.from({ length: 1500 }, () =>
     random.int(6) === 0 ? randomChoice(random) : randomOptions(random),

@@ -1,12 +1,11 @@
 import t from 'tap';
-import { Decoder, type ReplyValue } from '../../../protocol/reply-decoder.js';
 import { Request } from '../../../protocol/request.js';
 import { type ArgumentSpec, type CommandSpec, type KeySpec, key } from '../../../protocol/spec.js';
 import { findKeys } from '../../../server/command-table/keys.js';
 import { BUILT_IN_MODULES } from '../../../server/config/module-names.js';
-import { commandFacts, storedFacts } from '../../helpers/command-facts.js';
-import { isNewer, isNewerCommand } from '../../helpers/newer.js';
-import { needReference } from '../../helpers/reference.js';
+import { commandFacts, factsAt, storedFacts } from '../../helpers/command-facts.js';
+import { isNewer } from '../../helpers/newer.js';
+import { needVersion } from '../../helpers/reference.js';
 import { refusalOf, startServer } from '../../helpers/server.js';
 
 const SPEC: CommandSpec = {
@@ -19,34 +18,67 @@ const SPEC: CommandSpec = {
   summary: 'A command of a test.',
 };
 
-/** Commands whose arity or keys have changed with the options of Valkey 9.2, so that only their docs are compared. */
+/** Commands whose arity, flags or keys have changed since Valkey 9.1.2, so that only their docs are compared. */
 const CHANGED = ['cluster|replicate', 'exec', 'move', 'sismember'];
 
+/** The arguments of these commands are described as in Valkey 9.2.2, which has corrected them. */
+const CORRECTED =
+  /^(h?p?expire(at)?|h(p?expiretime|p?ttl|persist|[gs]etex|getdel)|restore.*|lcs|z(add|incrby|(inter|union)(store)?))$/;
+
 function withoutNewerArguments({ arguments: all = [], ...rest }) {
-  const kept = all.filter(({ since }) => !isNewer(since)).map(withoutNewerArguments);
+  const kept = all.filter(({ since }) => !isNewer(since, 1)).map(withoutNewerArguments);
   return kept.length === 0 ? rest : { ...rest, arguments: kept };
 }
 
-t.test('COMMAND and COMMAND DOCS describe every command like Valkey', async (t) => {
-  const { call } = await startServer(t);
-  const ours = commandFacts(await call('COMMAND'), await call('COMMAND', 'DOCS'));
+t.test('COMMAND and COMMAND DOCS describe every command like Valkey 9.1', async (t) => {
+  const { call } = await startServer(t, { config: { emulate: 'valkey@9.1' } });
+  // A pinned version also tells since when each option exists.
+  const current = await startServer(t);
+  const ours = commandFacts(await call('COMMAND'), await current.call('COMMAND', 'DOCS'));
   const expected = storedFacts();
+  t.equal([...expected.keys()].filter((name) => !ours.has(name)).join(), '');
   for (const [name, { docs, info }] of ours) {
-    if (isNewerCommand(name)) continue;
-    t.strictSame(withoutNewerArguments(docs), expected.get(name)?.docs, name);
+    if (isNewer(docs.since, 1)) continue;
+    if (!CORRECTED.test(name))
+      t.strictSame(withoutNewerArguments(docs), expected.get(name)?.docs, name);
     if (!CHANGED.includes(name)) t.strictSame(info, expected.get(name)?.info, name);
   }
 });
 
+t.test('the corrected descriptions of arguments', async (t) => {
+  const { call } = await startServer(t);
+  const facts = commandFacts(await call('COMMAND'), await call('COMMAND', 'DOCS'));
+  const shown = ({ name, type, arguments: parts }) =>
+    parts === undefined
+      ? `${name}:${type}`
+      : `(${parts.map(shown).join(type === 'oneof' ? ' | ' : ' ')})`;
+  const syntaxOf = (name: string) =>
+    facts.get(name).docs.arguments.map(shown).join(' ').replaceAll(':pure-token', '');
+  t.equal(syntaxOf('expire'), 'key:key seconds:integer (nx | (xx (gt | lt)))');
+  t.match(syntaxOf('hexpireat'), 'unix-time-seconds:unix-time (nx | (xx (gt | lt)))');
+  t.match(syntaxOf('zadd'), 'key:key (nx | (xx (gt | lt))) change');
+  t.match(syntaxOf('zincrby'), 'increment:double');
+  t.match(syntaxOf('zunion'), 'weight:double');
+  t.match(syntaxOf('lcs'), '(len | idx)');
+  t.match(syntaxOf('restore'), '(seconds:integer | frequency:integer)');
+});
+
+t.test('COMMAND and COMMAND DOCS describe every command like Valkey 9.2', async (t) => {
+  const real = await needVersion(t, 'valkey@9.2');
+  if (real === null) return;
+  const { port } = await startServer(t, { listen: true });
+  const ours = await factsAt(port);
+  for (const [name, { docs, info }] of await factsAt(real.port)) {
+    t.strictSame(ours.get(name)?.info, info, name);
+    // Their arguments have other names or another order.
+    if (!/^(delex|z(rev)?rangebyscore)$/.test(name)) t.strictSame(ours.get(name)?.docs, docs, name);
+  }
+});
+
 t.test('tests/fixtures/command-facts.jsonl has the descriptions of Valkey', async (t) => {
-  const reference = await needReference(t);
+  const reference = await needVersion(t, 'valkey@9.1');
   if (!reference) return;
-  const ask = async (...request: string[]): Promise<ReplyValue> => {
-    const decoder = new Decoder();
-    decoder.add(await reference.wire.send(request));
-    return decoder.next() as ReplyValue;
-  };
-  const real = commandFacts(await ask('COMMAND'), await ask('COMMAND', 'DOCS'));
+  const real = await factsAt(reference.port);
   const fixture = storedFacts();
   t.equal(fixture.size, real.size);
   for (const [name, facts] of fixture) t.strictSame(facts, real.get(name), name);

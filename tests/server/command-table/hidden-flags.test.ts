@@ -28,7 +28,7 @@ const { touches_arbitrary_keys: touchesArbitraryKeys, ...declared } = RECORDED;
 function namesOf(commands: readonly Command[], has = (_: Command): unknown => true): string[] {
   return commands
     .flatMap((command) => [command, ...(command.subcommands ?? [])])
-    .filter((command) => !isNewer(command.spec.since) && has(command))
+    .filter((command) => !isNewer(command.spec.since, 1) && has(command))
     .map(({ spec }) => spec.name)
     .sort();
 }

@@ -119,10 +119,10 @@ t.test('config.text returns the exact text of a number above 2^53', async (t) =>
 t.test('CONFIG GET returns names and values in turn, and a map in RESP3', async (t) => {
   const { call } = await startServer(t);
   t.strictSame(await call('CONFIG', 'GET', 'maxmemory-p*', 'TIMEOUT'), [
-    'TIMEOUT',
-    '0',
     'maxmemory-policy',
     'noeviction',
+    'timeout',
+    '0',
   ]);
   t.strictSame(await call('CONFIG', 'GET', 'none'), []);
 });

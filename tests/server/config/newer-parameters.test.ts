@@ -3,9 +3,9 @@
 import t from 'tap';
 import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
+import { PARAMETERS } from '../../../server/config/parameters/table.js';
 import { rewrittenText } from '../../../server/config/rewrite.js';
 import { startForLines } from '../../helpers/lines.js';
-import { isNewerParameter } from '../../helpers/newer.js';
 import { recordLog } from '../../helpers/replicas.js';
 
 const LINES = [
@@ -64,9 +64,8 @@ t.test('CONFIG SET checks values, and warns of those that have no effect', async
   }
   t.equal(await say('CONFIG SET rdbcompression lzf repl-compression no'), 'OK');
   t.equal(log(), '');
-  await say('CONFIG SET rdbcompression lz4 MAXCLIENTS-RESERVED 1');
-  t.match(log(), "'maxclients-reserved' is set, but nothing");
-  t.match(log(), "'rdbcompression' is set to lz4, but files are written with LZF");
+  await say('CONFIG SET rdbcompression lz4 REPL-COMPRESSION lz4');
+  t.match(log(), /^[^\n]*'repl-compression' is set, but nothing[^\n]*\n?$/);
 });
 
 t.test('CONFIG INFO describes each type of parameter', async (t) => {
@@ -131,7 +130,7 @@ t.test('CONFIG INFO describes each type of parameter', async (t) => {
 
 t.test('each parameter that Valkey 9.1 lacks may be set to the value that it has', async (t) => {
   const config = new Config();
-  const newer = config.get(['*']).filter(([name]) => isNewerParameter(name));
+  const newer = config.get(['*']).filter(([name]) => PARAMETERS.get(name)?.since);
   t.ok(newer.some(([name]) => name === 'forkless-infrastructure-enabled'));
   for (const pair of newer) t.equal(config.set([pair]), undefined, pair[0]);
 });

@@ -55,7 +55,11 @@ for (const [name, lines] of Object.entries(SEQUENCES)) {
 
 t.test('a rewrite as requests keeps the scores -0 of a large sorted set', async (t) => {
   const scene = new Scene(t);
-  const machine = await scene.server({ ...AOF, 'aof-use-rdb-preamble': 'no' });
+  const machine = await scene.server({
+    ...AOF,
+    'aof-use-rdb-preamble': 'no',
+    emulate: 'valkey@9.1',
+  });
   const pairs = Array.from({ length: 600 }, (_, i) => `-0 ${i}`).join(' ');
   await ask(machine, `zadd z ${pairs}`, 'bgrewriteaof');
   await scene.idle(machine);

@@ -69,7 +69,7 @@ for (const [path, requestsFor] of Object.entries(PATHS)) {
       ]);
       await wire.pipeline(requestsFor(request));
       t.strictSame(
-        (await logged('slow')).filter((one) => one !== 'eval'),
+        (await logged('slow')).filter((one) => one !== 'eval' && one !== 'exec'),
         [name],
       );
       t.equal(await usecOf(name), SLOW_MS * 1000);

@@ -59,6 +59,7 @@ t.test('an expired key is missing, and conditions count no hits or misses', asyn
   t.strictSame(await exec('IFEQ k v'), [1]);
   await clock.advance(11);
   t.strictSame(await exec('NX k IFNE k v'), [2]);
+  t.match(await call('INFO', 'stats'), 'expired_keys:1');
   t.match(await call('INFO', 'stats'), /keyspace_hits:0\r\nkeyspace_misses:0\r/);
 });
 

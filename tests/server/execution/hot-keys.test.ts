@@ -128,3 +128,11 @@ t.test('the sketch finds the top ten of a million keys in 10,000 samples', async
     t.equal(ranks[0], 1);
   }
 });
+
+t.test('a new window length keeps the last window, and its rates', async (t) => {
+  const { call, hottest, repeat } = await counting(t);
+  await repeat(10, 'GET', 'k');
+  t.strictSame(await hottest(), [['k', 0, 10]]);
+  await call('CONFIG', 'SET', 'hotkeys-window-seconds', 5);
+  t.strictSame(await hottest(), [['k', 0, 10]]);
+});

@@ -293,7 +293,7 @@ t.test(
     const logged = (await call('SLOWLOG', 'GET')) as unknown[][];
     t.strictSame(
       logged.map((entry) => (entry[3] as string[])[0]),
-      ['INFO', 'INCR', 'SET', 'MULTI', 'SLOWLOG'],
+      ['INFO', 'EXEC', 'INCR', 'SET', 'MULTI', 'SLOWLOG'],
     );
   },
 );

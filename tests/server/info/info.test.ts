@@ -57,8 +57,8 @@ t.test('INFO returns each requested section once, in a fixed order', async (t) =
   t.strictSame(titles(await call('INFO', 'keyspace', 'CPU', 'cpu', 'nosuch')), ['CPU', 'Keyspace']);
   t.equal(await call('INFO', 'nosuch'), '');
   t.strictSame(titles(await call('INFO', 'debug')), ['Debug']);
-  t.equal(titles(await call('INFO', 'all')).length, 16);
-  t.equal(titles(await call('INFO', 'everything', 'debug')).length, 17);
+  t.equal(titles(await call('INFO', 'all')).length, 17);
+  t.equal(titles(await call('INFO', 'everything', 'debug')).length, 18);
 });
 
 /** Counts the calls of functions of Node's modules while `work` runs. */
@@ -134,7 +134,7 @@ t.test('INFO server shows the versions of Valkey, of this server and of Node', a
   await clock.advance(90_000_000);
   const text = await call('INFO', 'server');
   t.equal(field(text, 'redis_version'), '7.2.4');
-  t.equal(field(text, 'valkey_version'), '9.1.2');
+  t.equal(field(text, 'valkey_version'), '9.2.2');
   t.equal(field(text, 'server_name'), 'valkey');
   const description = readFileSync(new URL('../../../../package.json', import.meta.url), 'utf8');
   t.equal(field(text, 'valkey_ts_version'), JSON.parse(description).version);
@@ -287,14 +287,14 @@ t.test('ROLE, LASTSAVE and LOLWUT reply like a new server without replicas', asy
   const { call } = await startServer(t);
   t.strictSame(await call('ROLE'), ['master', 0, []]);
   t.equal(await call('LASTSAVE'), 1_700_000_000);
-  t.match(await call('LOLWUT', '10', '2'), /^(?:.{10}\n){2}.*Valkey ver\. 9\.1\.2\n$/);
-  t.match(await call('LOLWUT', 'VERSION', '5', '6', '7', '8'), /^(?:.{6}\n){7}.*9\.1\.2\n$/);
-  t.match(await call('LOLWUT', 'VERSION', '6', '3', '2', 'x'), /^(?:.{3}\n){2}.*9\.1\.2\n$/);
+  t.match(await call('LOLWUT', '10', '2'), /^(?:.{10}\n){2}.*Valkey ver\. 9\.2\.2\n$/);
+  t.match(await call('LOLWUT', 'VERSION', '5', '6', '7', '8'), /^(?:.{6}\n){7}.*9\.2\.2\n$/);
+  t.match(await call('LOLWUT', 'VERSION', '6', '3', '2', 'x'), /^(?:.{3}\n){2}.*9\.2\.2\n$/);
   t.equal(
     await refusalOf(call('LOLWUT', 'VERSION', '5', '1', '2', 'x')),
     'ERR value is not an integer or out of range',
   );
-  t.equal(await call('LOLWUT', 'VERSION', '8'), 'Valkey ver.9.1.2\n');
+  t.equal(await call('LOLWUT', 'VERSION', '8'), 'Valkey ver.9.2.2\n');
   t.equal(
     await refusalOf(call('LOLWUT', '10')),
     'ERR Syntax error. Use: LOLWUT [columns rows] [real imaginary]',

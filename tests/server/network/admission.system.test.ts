@@ -92,3 +92,21 @@ t.test('clients that wait for new connections take no memory', async (t) => {
   const before = [...served];
   await until(() => served.every((count, i) => count > before[i]));
 });
+
+t.test('maxclients-reserved keeps connections free for priority-subnets', async (t) => {
+  const config = { maxclients: 5, 'maxclients-reserved': 2, 'priority-subnets': '127.0.0.2/31' };
+  const { call, port } = await startServer(t, { config, listen: true });
+  await call('PING');
+  const flagsFrom = async (localAddress: string) => {
+    const socket = net.connect({ host: '127.0.0.1', port, localAddress }).on('error', () => {});
+    t.teardown(() => socket.destroy());
+    socket.write('CLIENT INFO\r\n');
+    return /flags=(\w+)|max number/.exec(`${await once(socket, 'data')}`)?.[1] ?? 'rejected';
+  };
+  const flags = [];
+  for (const last of [1, 1, 1, 1, 2, 3, 2]) flags.push(await flagsFrom(`127.0.0.${last}`));
+  t.strictSame(flags, ['N', 'N', 'N', 'rejected', 'H', 'H', 'rejected']);
+  t.match(await call('INFO'), /connected_priority_clients:2.*rejected_priority_connections:1/s);
+  await call('CLIENT', 'KILL', 'FLAGS', 'H');
+  t.match(await call('INFO'), 'connected_priority_clients:0');
+});

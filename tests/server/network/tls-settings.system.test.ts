@@ -316,3 +316,32 @@ t.test('a garbled authority or key exchange is refused', { skip }, async (t) => 
   t.equal(await set('tls-dh-params-file', garbled), refusedBy('tls-dh-params-file'));
   await logs(`${garbled}: failed to read DH params.`);
 });
+
+t.test('tls-groups limits the key exchange', { skip }, async (t) => {
+  const { connect, set } = await startTlsServer(t, { 'tls-groups': 'prime256v1' });
+  const served = async () => [
+    await isServed(connect({ ecdhCurve: 'prime256v1' })),
+    await isServed(connect({ ecdhCurve: 'X25519' })),
+  ];
+  t.strictSame(await served(), [true, false]);
+  t.equal(await set('tls-groups', 'nothing'), refusedBy('tls-groups'));
+  t.equal(await set('tls-groups', 'X25519'), '+OK');
+  t.strictSame(await served(), [false, true]);
+});
+
+t.test('a client gets the certificate whose algorithm it supports', { skip }, async (t) => {
+  const { authority, connect, plain, set } = await startTlsServer(t);
+  const withFiles = ({ cert, key }) => set('tls-alt-cert-file', cert, 'tls-alt-key-file', key);
+  t.match(await withFiles(authority.issue('twin', { isRsa: true })), /^-ERR/);
+  const second = authority.issue('second');
+  t.match(await set('tls-alt-cert-file', second.cert), /^-ERR/);
+  t.equal(await withFiles(second), '+OK');
+  const nameFor = async (sigalgs: string) => {
+    const options = { sigalgs: `${sigalgs}:ed25519`, cert: undefined, key: undefined };
+    return socketOf(await connect(options)).getPeerCertificate().subject.CN;
+  };
+  await set('tls-auth-clients', 'no');
+  t.equal(await nameFor('ecdsa_secp256r1_sha256'), 'second');
+  t.equal(await nameFor('rsa_pss_rsae_sha256'), 'server');
+  t.match(`${await plain.send(['INFO', 'tls'])}`, /tls_server_alt_cert_serial:(?!none)\w+/);
+});

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { createServer } from '../../../in-process/index.js';
 import { closing } from '../../helpers/closing.js';
-import { needReference } from '../../helpers/reference.js';
+import { likeReference, needReference } from '../../helpers/reference.js';
 import { playSteps, type Step } from '../../helpers/several-clients.js';
 import { slowTest } from '../../helpers/slow.js';
 import { connect } from '../../helpers/wire.js';
@@ -77,7 +77,7 @@ for (const [name, steps] of [
   t.test(`subscribers with ${name} get the same messages as from Valkey`, async (t) => {
     const reference = await needReference(t);
     if (reference === null) return;
-    const server = closing(t, await createServer());
+    const server = closing(t, await createServer({ config: likeReference() }));
     const ours = await playSteps(server.port, CLIENTS, steps);
     const real = await playSteps(reference.port, CLIENTS, steps);
     t.strictSame(withoutIds(ours.heard), withoutIds(real.heard));
