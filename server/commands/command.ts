@@ -169,7 +169,7 @@ function keysOfArguments(call: ServerCall, inner: ServerCall) {
   if (!entry || (entry.subcommands && inner.argc > 1)) throw INVALID_COMMAND;
   // Channels and cursors have a key spec only for their slot.
   const onlyRoutes = entry.command.spec.keys?.every(({ flags }) => flags.includes('not_key'));
-  if (!mayHaveKeys(entry.command) || (onlyRoutes && call.isValkey92)) throw NO_KEY_ARGUMENTS;
+  if (!mayHaveKeys(entry.command) || onlyRoutes) throw NO_KEY_ARGUMENTS;
   if (!entry.arityFits(inner.argc)) throw INVALID_ARGUMENT_COUNT_FOR_COMMAND;
   call.heap.reserve(inner.argc * HeapBytes.setEntry);
   const keys = [...(findKeys(entry.command, inner) ?? [])];

@@ -116,14 +116,15 @@ t.test('a server returns with all its addresses and logins', OWN, async (t) => {
 });
 
 t.test(
-  'no request reaches a process that takes the port meanwhile, and --dir is saved',
+  'no request reaches a process that tries to take the port meanwhile, and --dir is saved',
   OWN,
   async (t) => {
-    const other = `require('net').createServer((socket) => socket.end('+other\\r\\n')).listen(process.env.REDIS_PORT, '127.0.0.1', () => require('fs').writeFileSync('ready', ''))`;
+    const other = `const ready = () => require('fs').writeFileSync('ready', '');
+      require('net').createServer((socket) => socket.end('+other\\r\\n')).on('error', ready).listen(process.env.REDIS_PORT, '127.0.0.1', ready)`;
     const { sh } = shellIn(t, { 'other.cjs': other });
     const script = `redis-cli incr a; redis-cli debug restart 3600000
     $NODE other.cjs & retry '[ -e ready ]'
-    redis-cli ping; redis-cli -p $REDIS_PORT ping; kill $!; wait`;
+    redis-cli ping; redis-cli -p $REDIS_PORT ping; kill $! 2>/dev/null; wait`;
     const command = exec('--programs', '--dir', 'data');
     t.matchStrict(await sh(command, script), {
       code: 0,
@@ -142,14 +143,16 @@ t.test('a node of a cluster returns at its host name', OWN, async (t) => {
   t.matchStrict(await sh(exec('--programs'), script), { code: 0, words: /^1 1 1$/ });
 });
 
-t.test('no request reaches a process that takes the port behind a host name', OWN, async (t) => {
+t.test('no request reaches a process that tries the port behind a host name', OWN, async (t) => {
   const client = `const { connect, createServer } = require('net');
     const { ips, ports } = JSON.parse(process.env.VALKEY_TS_ROUTES);
     const { to } = ports.find(({ host }) => host === ips.one);
     const end = (text) => process.stdout.write(text, () => process.exit());
     const ask = () => connect(6379, ips.one).on('data', end).on('error', ({ code }) => end(code));
     const other = createServer((socket) => socket.end('other')).on('listening', ask);
-    other.on('error', () => setImmediate(() => other.listen(to, '127.0.0.1'))).listen(to, '127.0.0.1');`;
+    // Until the server is down, it answers. Afterwards, Linux keeps its port for it.
+    const again = () => connect(to, '127.0.0.1').on('error', ask).on('connect', function () { this.destroy(); other.listen(to, '127.0.0.1'); });
+    other.on('error', again).listen(to, '127.0.0.1');`;
   const { sh } = shellIn(t, {
     'client.cjs': client,
     [FILE]: { servers: [{ addresses: ['one'], shards: 1 }] },

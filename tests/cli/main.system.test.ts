@@ -349,7 +349,7 @@ t.test('no log line is lost while nobody reads standard output', async (t) => {
   await t.rejects(wire.send(['SHUTDOWN']), CONNECTION_LOST);
   const lines = messages((await program.ended()).stdout).filter((line) => line.endsWith('xxx'));
   t.strictSame(
-    lines.map(Number.parseFloat),
+    lines.map((line) => Number.parseFloat(line.replace('<lua> ', ''))),
     Array.from({ length: 2000 }, (_, i) => i + 1),
   );
 });

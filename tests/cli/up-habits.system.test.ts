@@ -325,12 +325,12 @@ t.test(
     fill() { cat /dev/zero > filler 2> /dev/null; }
     fill; "$@" up -d --port $0; rm filler
     "$@" up -d --port $0 2> /dev/null && cat .valkey/.gitignore && "$@" down 2> /dev/null
-    rm .valkey/up.log; fill; "$@" up -d --port $0; rm filler
+    : > .valkey/up.log; fill; "$@" up -d --port $0; rm filler
     "$@" up -d --port $0 2> /dev/null && "$@" cli set a 1; fill
     "$@" down --volumes 2> /dev/null; echo $? $(ls -A)`;
     const command = ['unshare', '-rm', 'sh', '-c', script, `${await freePort()}`, ...VALKEY_TS];
     const { stderr, stdout } = await project(t).run(command);
     t.equal(stdout, '*\nOK\n0 filler package.json\n');
-    t.equal(stderr.match(/No space left on device/g).length, 2);
+    t.equal(stderr.match(/No space left on device/g).length, 2, stderr);
   },
 );

@@ -697,6 +697,9 @@ async function compare(t: Test, peer: Peer, seed: number, count: number): Promis
           .flat()
           .map((word) => `changed ${word}`),
       );
+      // Only Valkey 9.2 invalidates all keys after SWAPDB.
+      if (peer !== VALKEY_9_2 && requests.some(([name]) => /^swapdb$/i.test(name)))
+        unseen.add('changed all');
       const expected = events.filter((event) => !unseen.has(event) || realEvents.includes(event));
       const missesVary = sent.some(
         (words, at) =>

@@ -94,7 +94,6 @@ const ROWS: Row[] = [
     /lag :-6$/,
   ],
   ['BGSAVE with two options', last('BGSAVE SCHEDULE CANCEL'), /Cancel cannot be/, /syntax error/],
-  ['the keys of SPUBLISH', last('COMMAND GETKEYS SPUBLISH c m'), /no key arguments/, /^\*1 \$1 c/],
   ['the flags of PSYNC', last('COMMAND INFO psync'), /noscript \+stale/, /noscript \+no_async/],
 ];
 

@@ -96,10 +96,15 @@ function emulateOf(program: string): string {
   return `${text.startsWith('Redis') ? 'redis' : 'valkey'}@${/v=(\d+\.\d+)/.exec(text)?.[1]}`;
 }
 
+let isCurrent: boolean | undefined;
+
 /** Whether the reference is a Valkey 9.2. CI has a 9.1. */
 export function isReferenceCurrent(): boolean {
-  const program = findReference()?.server;
-  return program !== undefined && emulateOf(program) === 'valkey@9.2';
+  if (isCurrent === undefined) {
+    const program = findReference()?.server;
+    isCurrent = program !== undefined && emulateOf(program) === 'valkey@9.2';
+  }
+  return isCurrent;
 }
 
 /** The settings with which this server answers as the reference does: for a 9.2, the default. */

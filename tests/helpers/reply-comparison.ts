@@ -162,6 +162,8 @@ const kind = by((reply) => [reply.startsWith('$-1') ? 'nil' : reply.slice(0, 1)]
 /** Fields of INFO that only one of the servers has: about its build, its container, and modules. */
 const FIELDS_OF_ONE =
   /^(valkey_ts_version|inexact_replayed_writes|forkless_|node_version|gcc_version|container_memory_limit|module:|engine_)/;
+/** The fields and sections that Valkey 9.2 has added. */
+const NEWER_FIELDS = /_priority_|^rdb_\w+_bgsave_type|^tls_server_alt_|throttl/i;
 /** Fields of INFO that must have the same value, except for times. */
 const COUNTING_FIELDS = new RegExp(
   `^(${[
@@ -175,7 +177,8 @@ const COUNTING_FIELDS = new RegExp(
 export const information = by((reply) =>
   split(reply)
     .slice(1)
-    .filter((line) => !FIELDS_OF_ONE.test(line))
+    .filter((line) => line !== '' && !FIELDS_OF_ONE.test(line))
+    .filter((line) => isReferenceCurrent() || !NEWER_FIELDS.test(line))
     .map((line) =>
       COUNTING_FIELDS.test(line)
         ? line.replace(/usec(_per_call)?=[\d.]+,?|avg_ttl=-?\d+,?/g, '')

@@ -113,7 +113,7 @@ t.test('passwords are left out, also of replies', async (t) => {
   const report = reportOf(t, server);
   t.equal(report.events.length, 13);
   t.notMatch(JSON.stringify(report), /hunter2|[\da-f]{64}/);
-  t.match(linesOf(report).join('\n'), /MASTERAUTH \$10 \(redacted\) \$9 maxmemory \$1 0/);
+  t.match(linesOf(report).join('\n'), /masterauth \$10 \(redacted\) \$9 maxmemory \$1 0/);
 });
 
 t.test('passwords are left out of requests that are refused, and of their errors', async (t) => {

@@ -149,7 +149,9 @@ for (const module of ['bloom', 'json']) {
 
   for (const resp of [2, 3]) {
     t.test(`${module}: the replies in RESP${resp} are the recorded ones`, async (t) => {
-      const client = new ExactClient((await startWithModules(t)).server);
+      const client = new ExactClient(
+        (await startWithModules(t, { config: { emulate: 'valkey@9.1' } })).server,
+      );
       const excused = new Map(exceptions.map(({ reason }) => [reason, 0]));
       const differences: object[] = [];
       let agreeing = 0;

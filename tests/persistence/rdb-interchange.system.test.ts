@@ -13,6 +13,7 @@ import { temporaryFolder } from '../helpers/program.js';
 import { fileOf } from '../helpers/rdb.js';
 import {
   findReference,
+  likeReference,
   needReference,
   type RunningReference,
   startReference,
@@ -167,7 +168,13 @@ t.test('Values in all RDB encodings get the same encoding in memory as on Valkey
     config = { ...config, ...changes };
     const { call, port } = await startServer(t, {
       listen: true,
-      config: { save: '', ...config, dir: directory, 'enable-debug-command': 'yes' },
+      config: {
+        ...likeReference(),
+        save: '',
+        ...config,
+        dir: directory,
+        'enable-debug-command': 'yes',
+      },
     });
     const ours = closing(t, await connect(port));
     for (const setting of Object.entries(config)) await wire.send(['CONFIG', 'SET', ...setting]);

@@ -44,6 +44,7 @@ t.test('the generator makes each write command succeed with each of its options'
     const wanted = new Set(['', ...tokensOf(spec.args)]);
     for (let i = 0; i < 1500 && wanted.size > 0; i++) {
       if (i % 100 === 50) await server.call('FLUSHALL');
+      if (spec.name === 'pfdebug') await succeeds(['pfadd', 'hyperloglog0']);
       if (i % 3 === 2) for (const words of requests.fill().slice(-6)) await succeeds(words);
       const words = requests.next(spec);
       if (await succeeds(words)) for (const word of ['', ...words]) wanted.delete(word);

@@ -536,8 +536,8 @@ t.test('the log is followed until the container stops', async (t) => {
   await container.server.call('EVAL', "redis.log(redis.LOG_WARNING, 'hello')", 0);
   await container.server.call('EVAL', "redis.log(redis.LOG_DEBUG, 'hidden')", 0);
   await container.stop();
-  t.match(await consumed[0], /DB saved on disk\nhello\n/);
-  t.notMatch(await text(later), /^DB saved on disk\nhello|hidden/);
+  t.match(await consumed[0], /DB saved on disk\n<lua> hello\n/);
+  t.notMatch(await text(later), /^DB saved on disk\n<lua> hello|hidden/);
   t.equal(await text(await container.logs()), await consumed[0]);
   await t.rejects(container.logs({ since: 1 }), /Use tail/);
 });
@@ -552,7 +552,9 @@ t.test('a restart gives the consumer of the log a new stream', async (t) => {
   await container.restart();
   await log('second!');
   await container.stop();
-  const words = (await Promise.all(consumed)).map((one) => one.match(/^\w+!$/gm)?.join());
+  const words = (await Promise.all(consumed)).map((one) =>
+    one.match(/(?<=^<lua> )\w+!$/gm)?.join(),
+  );
   t.strictSame(words, ['first!', 'second!']);
 });
 

@@ -92,11 +92,7 @@ t.test('roles are shown, refused and removed', async (t) => {
     /^%8 /,
   ]);
   await say('ACL SETUSER ada reset');
-  t.equal(
-    (await say('ACL GETUSER ada')).length,
-    14,
-    'without roles, the reply is that of Valkey 9.1',
-  );
+  t.strictSame((await say('ACL GETUSER ada')).slice(-2), ['roles', []]);
   await server.reset();
   t.strictSame(await say('ACL ROLES'), []);
 });
@@ -139,7 +135,7 @@ t.test('an ACL file has roles in any order, and is loaded whole or not at all', 
   );
   for (const [text, error] of [
     [user, 'role does not exist'],
-    [`${READER}\n${READER}`, 'Duplicate role found'],
+    [`${READER}\n${READER}`, "Duplicate role 'reader' found on line 2"],
     ['role r on', 'Syntax error'],
     ['role a,b', 'commas'],
   ]) {

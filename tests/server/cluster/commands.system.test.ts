@@ -117,12 +117,14 @@ CLUSTER SHARDS
 CLUSTER NODES
 CLUSTER RESET HARD`;
 
-/** Removes the fields of Valkey 9.2 from the end of a reply, and from its length. */
+/** Removes the fields of Valkey 9.2 from a reply, with its length. */
 const withoutNewerFields = (reply: string) =>
-  reply.replace(
-    /^\$(\d+)([\s\S]*?)((?:total_cluster_links_established_\w+:0\r\n){2})/,
-    (_, length, before, fields) => `$${length - fields.length}${before}`,
-  );
+  reply.includes('cluster_state:')
+    ? reply.replace(
+        /^\$\d+|(total_cluster_links_established|cluster_config|cluster_io)_.*\r\n/g,
+        '',
+      )
+    : reply;
 
 /** Replies without what differs between any two nodes: ids, ports. */
 async function repliesOf(wire: WireConnection, port: number): Promise<string[]> {

@@ -102,7 +102,7 @@ t.test(
     };
     const { code, stdout } = await (await start()).ended();
     t.equal(code, 1);
-    t.match(stdout, 'another server uses the same');
+    t.match(stdout, 'already used by a different Cluster node');
     program.process.kill('SIGKILL');
     await program.ended();
     await (await start()).says('Ready to accept connections');

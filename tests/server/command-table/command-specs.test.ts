@@ -147,6 +147,7 @@ t.test('COMMAND GETKEYS refuses unknown commands and requests without keys', asy
   t.equal(await refused('nosuch'), 'ERR Invalid command specified');
   t.equal(await refused('config', 'nosuch'), 'ERR Invalid command specified');
   t.equal(await refused('ping'), 'ERR The command has no key arguments');
+  t.equal(await refused('spublish', 'c', 'm'), 'ERR The command has no key arguments');
   t.equal(await refused('get'), 'ERR Invalid number of arguments specified for command');
 });
 

@@ -136,10 +136,15 @@ t.test('a process that cannot interrupt its blocked thread kills itself', { skip
 });
 
 t.test('a line that comes before the thread runs survives a kill', async (t) => {
-  const { port, program } = await startServing(t, []);
-  await ask(port, 'EVAL', "server.log(server.LOG_WARNING, 'first line')", '0');
-  program.process.kill('SIGKILL');
-  t.matchStrict((await program.ended()).stdout, /first line/);
+  let stdout = '';
+  // On a busy machine, the thread may be running before the request arrives.
+  for (let tries = 0; tries < 5 && !stdout.includes('first line'); tries++) {
+    const { port, program } = await startServing(t, []);
+    await ask(port, 'EVAL', "server.log(server.LOG_WARNING, 'first line')", '0');
+    program.process.kill('SIGKILL');
+    ({ stdout } = await program.ended());
+  }
+  t.matchStrict(stdout, /first line/);
 });
 
 t.test("a module's output at exit is written", async (t) => {

@@ -71,12 +71,12 @@ await onOwnHost(t, import.meta.url, () => {
     await log(3, 'test é\n<0>last');
     await says('last');
     const lines = stdout()
-      .match(/.*: test.*/g)
+      .match(/.*: <lua> test.*/g)
       .map((line) => line.replace(/>.{16}/, '>'));
     const tag = `$(x) y[${pid}]`;
     t.strictSame(lines, [
-      ...[159, 158, 157, 156].map((priority, i) => `<${priority}>${tag}: test ${i}`),
-      `<156>${tag}: test é <0>last`,
+      ...[159, 158, 157, 156].map((priority, i) => `<${priority}>${tag}: <lua> test ${i}`),
+      `<156>${tag}: <lua> test é <0>last`,
     ]);
   });
 

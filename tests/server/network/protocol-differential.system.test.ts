@@ -9,7 +9,7 @@ import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helper
 import { FULL_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startServing } from '../../helpers/program.js';
-import { findReference, needReference } from '../../helpers/reference.js';
+import { findReference, likeReference, needReference } from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -49,7 +49,7 @@ async function closes(port: number, bytes: string): Promise<boolean> {
 t.test('invalid frames have the same effect as on Valkey', async (t) => {
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = closing(t, await createServer());
+  const server = closing(t, await createServer({ config: likeReference() }));
   for (const frame of ODD_FRAMES) {
     const shown = JSON.stringify(frame.slice(0, 60));
     t.equal(await talk(server.port, [frame]), await talk(reference.port, [frame]), shown);
@@ -61,7 +61,7 @@ t.test('random streams of valid and damaged requests get the same replies', asyn
   const random = seeded(t);
   const reference = await needReference(t);
   if (reference === null) return;
-  const server = closing(t, await createServer());
+  const server = closing(t, await createServer({ config: likeReference() }));
   for (let i = 0; i < 1000; i++) {
     const stream = `FLUSHALL\r\n${randomStream(random)}`;
     const ours = await talk(server.port, randomPieces(random, stream, 4));

@@ -119,7 +119,8 @@ t.test('CONFIG SET, the log and INFO agree with Valkey', { skip }, async (t) => 
   reference.process.stdout?.on('data', (text: string) => {
     realLog += text;
   });
-  const facts = async (wire: WireConnection) => `${await wire.send(['INFO', 'tls'])}`;
+  const facts = async (wire: WireConnection) =>
+    `${await wire.send(['INFO', 'tls'])}`.replace(/^\$\d+|tls_server_alt_.*\r\n/g, '');
   for (const words of changesWith(authority)) {
     const asked = words.join(' ');
     const request = ['CONFIG', 'SET', ...words];

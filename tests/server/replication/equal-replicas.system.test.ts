@@ -5,7 +5,12 @@ import { finishDump } from '../../../persistence/rdb/dump-payload.js';
 import { RdbWriter } from '../../../persistence/rdb/writer.js';
 import { formatOf } from '../../../persistence/values/formats.js';
 import { closing } from '../../helpers/closing.js';
-import { needReference, startReference } from '../../helpers/reference.js';
+import {
+  isReferenceCurrent,
+  likeReference,
+  needReference,
+  startReference,
+} from '../../helpers/reference.js';
 import { folder } from '../../helpers/replicas.js';
 import { until, untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
@@ -132,22 +137,26 @@ async function startPair(t: Test, server: ValkeyServer, args: readonly string[] 
   };
 }
 
-const startPrimary = async (t: Test) =>
-  closing(t, await createServer({ config: { 'repl-diskless-sync-delay': '0' } }));
+const startPrimary = async (t: Test, config = {}) =>
+  closing(t, await createServer({ config: { 'repl-diskless-sync-delay': '0', ...config } }));
 
-t.test('a replica', async (t) => {
-  const server = await startPrimary(t);
-  const pair = await startPair(t, server);
-  if (pair === null) return;
-  for (const [name, writes, reads] of CASES) {
-    await pair.write('FLUSHALL', ...writes);
-    await pair.same(name, ...reads);
-  }
-  t.match(await server.call('INFO', 'stats'), /sync_full:1\r/);
-});
+for (const emulate of new Set(['valkey', likeReference().emulate ?? 'valkey'])) {
+  t.test(`a replica of ${emulate}`, async (t) => {
+    const server = await startPrimary(t, { emulate });
+    const pair = await startPair(t, server);
+    if (pair === null) return;
+    for (const [name, writes, reads] of CASES) {
+      await pair.write('FLUSHALL', ...writes);
+      await pair.same(name, ...reads);
+    }
+    t.match(await server.call('INFO', 'stats'), /sync_full:1\r/);
+  });
+}
 
 t.test('the score -0 in a sorted set that has become small', async (t) => {
-  const server = await startPrimary(t);
+  // Valkey 9.2 stores no such score, and drops its sign as a replica.
+  if (isReferenceCurrent()) return t.plan(0, 'SKIPPED: valkey@9.1 is not installed');
+  const server = await startPrimary(t, { emulate: 'valkey@9.1' });
   for (const line of [ZEROS, 'ZREMRANGEBYRANK z 3 -1', 'COPY z to', 'ZADD to 1 m0 2 m1 3 m10'])
     await server.call(...line.split(' '));
   const pair = await startPair(t, server);

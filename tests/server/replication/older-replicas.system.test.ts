@@ -208,8 +208,7 @@ t.test(
     const [ours, old] = [await startOurs(t), await startValkey(t)];
     await ours.ask(`REPLICAOF 127.0.0.1 ${primary.address().port}`);
     await untilReply(() => ours.ask('INFO replication'), /link_status:up/);
-    t.match(heard, 'version\r\n$5\r\n9.2.0');
-    t.match(await ours.ask('INFO server'), 'valkey_version:9.1.');
+    t.match(heard, 'version\r\n$5\r\n9.2.2');
     await follow(old, ours);
     const requests = [
       ['SET', 'k', 'v', 'IFNE', 'x'],
