@@ -278,7 +278,7 @@ export class RequestParser {
     }
     const lineEnd = this.at + newline;
     if (bytes.subarray(this.at, lineEnd).includes(0))
-      return this.refuse('NUL byte in inline request');
+      return this.refuse('embedded NUL byte in inline request');
     const stop = newline > 0 && bytes[lineEnd - 1] === CR ? lineEnd - 1 : lineEnd;
     const words = splitWords(bytes.subarray(this.at, stop));
     if (words === null) {

@@ -104,7 +104,8 @@ export class ServerLifecycle implements Lifecycle {
     const { clients, context, replication } = this.server;
     // The stream of a replica is that of its primary, whatever is propagated here.
     const isInStream = context.isReplica ? clients.executing?.isPrimary : isPropagated;
-    if (isInStream) replication.olderReplicas.streamGetsNewerRequest(isOwn);
+    const isOfRedis = context.isReplica && context.emulation.followsRedis;
+    if (isInStream) replication.olderReplicas.streamGetsNewerRequest(isOwn || isOfRedis);
   }
 
   /** No reply before its write is in the AOF. */

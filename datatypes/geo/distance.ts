@@ -19,7 +19,7 @@ export const angleOf = (metres: number): number => metres / EARTH_RADIUS_M;
 
 /** Metres between two latitudes, in degrees. */
 export function latitudeDistance(one: number, other: number): number {
-  return EARTH_RADIUS_M * Math.abs(toRadians(other) - toRadians(one));
+  return EARTH_RADIUS_M * Math.abs(toRadians(other - one));
 }
 
 /**
@@ -52,6 +52,12 @@ export function distance(
 /** As `distance`, exact to the last digit, but ten times as slow. */
 export function preciseDistance(one: Position, other: Position): number {
   return distance(one.longitude, one.latitude, other.longitude, other.latitude, PRECISE);
+}
+
+/** As `preciseDistance`, with the last digits that Valkey before 9.1.4 has along a meridian. */
+export function olderDistance(one: Position, other: Position): number {
+  if (one.longitude !== other.longitude) return preciseDistance(one, other);
+  return EARTH_RADIUS_M * Math.abs(toRadians(other.latitude) - toRadians(one.latitude));
 }
 
 /** More than the largest relative error of `distance`. */

@@ -18,11 +18,12 @@ import type { SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
 import { newLargeSet } from '../sorted-set/value.js';
 import { sortedRange } from '../store/partial-sort.js';
-import { formatDistance, isDoubtful, preciseDistance } from './distance.js';
+import { formatDistance, isDoubtful, olderDistance, preciseDistance } from './distance.js';
 import type { Search } from './options.js';
 import { geohashesCovering } from './search-areas.js';
 import type { Shape } from './shape.js';
 
+const MERIDIAN_FIX = versionNumber('9.1.4');
 const POLAR_FIX = versionNumber('9.1.5');
 const FIRST_BYTES = 256;
 /** The heap that a member takes in the arrays of `FoundMembers`, with room to grow; and again to be sorted. */
@@ -225,8 +226,13 @@ function replyFound(
 }
 
 /** The precise distance of member `i` from the shape's centre, in metres. */
-function preciseM(found: FoundMembers, i: number, shape: Shape | null): number {
-  return shape === null ? 0 : preciseDistance(shape.centre, positionOfScore(found.score(i)));
+function preciseM(
+  found: FoundMembers,
+  i: number,
+  shape: Shape | null,
+  measure = preciseDistance,
+): number {
+  return shape === null ? 0 : measure(shape.centre, positionOfScore(found.score(i)));
 }
 
 export function replyPosition(reply: ReplyWriter, { longitude, latitude }: Position): void {
@@ -242,9 +248,15 @@ function storeFound(
   { shape, storeAt, storesDistance, unitM }: Search,
   event: string,
 ): void {
+  const isOlder = call.mustObey ? call.originVersion < MERIDIAN_FIX : !call.isValkey92;
+  const measure = isOlder ? olderDistance : preciseDistance;
   const result = newLargeSet(call.keyspace, (into) => {
     for (const i of chosen) {
-      found.addTo(into, i, storesDistance ? preciseM(found, i, shape) / unitM : found.score(i));
+      found.addTo(
+        into,
+        i,
+        storesDistance ? preciseM(found, i, shape, measure) / unitM : found.score(i),
+      );
     }
     into.buildTree();
   });

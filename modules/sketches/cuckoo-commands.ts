@@ -326,7 +326,7 @@ function chunkCommands(prefix: 'BF' | 'CF', category: string, type: string): Ske
       (call, host) => {
         readInteger(call, 2, BAD_ITERATOR, 1, 1);
         host.restore(call, 1, type, call.bytes(3));
-        if (prefix === 'CF') call.effects.usedNewerSyntax('verbatim');
+        if (prefix === 'CF') call.effects.usedNewerSyntax('own');
         changed(call, `${prefix.toLowerCase()}.loadchunk`);
         call.reply.ok();
       },

@@ -111,7 +111,7 @@ export class SketchKeys<Value extends BlockValue> {
     if (bytes > maxBytes(call, host)) throw TOO_LARGE;
     const value = filled(new this.type.collection(call.keyspace).create(), fill);
     addValue(call, 1, this.type, value);
-    call.effects.usedNewerSyntax('verbatim');
+    call.effects.usedNewerSyntax('own');
     return value;
   }
 }

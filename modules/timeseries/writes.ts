@@ -165,7 +165,7 @@ function exists({ db }: Call, key: Uint8Array): boolean {
 function newSeries(call: Call, key: Uint8Array, options: SeriesOptions): KeyedSeries {
   const series = filled(new Series(call.keyspace).create(), (empty) => empty.begin(options));
   addKey(call, key, SERIES_TYPE, series);
-  call.effects.usedNewerSyntax('verbatim');
+  call.effects.usedNewerSyntax('own');
   if (call.effects.propagates) {
     call.effects.propagateAs(['TS.CREATE', key, ...optionArguments(options)]);
   }

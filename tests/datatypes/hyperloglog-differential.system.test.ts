@@ -1,5 +1,6 @@
 import t from 'tap';
 import type { Random } from '../../runtime/random.js';
+import { isReferenceCurrent } from '../helpers/reference.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 import { runOnBoth, type Words } from '../helpers/twins.js';
 
@@ -119,7 +120,8 @@ const FIXED: readonly Words[] = [
   ['GET', 's'],
   ['SET', 's', `${HEADER}${FRESH.slice(1)}\u0080\u0040`],
   ['PFCOUNT', 's'],
-  ['PFDEBUG', 'DECODE', 's'],
+  // Valkey 9.1.2 reads beyond the end of the string.
+  ...(isReferenceCurrent() ? [['PFDEBUG', 'DECODE', 's']] : []),
   ['PFADD', 's', 'x', 'y', 'z'],
   ['SET', 's', `${HEADER}${FRESH.slice(1)}\u0080${'\u003f'.repeat(256)}`],
   ['PFCOUNT', 's'],
@@ -236,16 +238,22 @@ t.test('Corrupt HyperLogLogs are accepted or refused as on Valkey', async (t) =>
       const place = String(16 + random.int(elements.length * 2 + 4));
       script.push(['SETRANGE', 'k', place, String.fromCharCode(random.int(256))]);
     }
-    script.push(['PFADD', 'k', 'one', 'two', 'three', 'four'], ['GET', 'k'], ['PFCOUNT', 'k']);
+    script.push(
+      ['GET', 'k'],
+      ['PFADD', 'k', 'one', 'two', 'three', 'four'],
+      ['GET', 'k'],
+      ['PFCOUNT', 'k'],
+    );
     script.push(['PFMERGE', 'other', 'k'], ['PFDEBUG', 'DECODE', 'k'], ['PFDEBUG', 'TODENSE', 'k']);
   }
   const both = await runOnBoth(t, script);
   if (both === null) return;
-  // Valkey reads the missing byte of a truncated run from behind the value's end.
+  // Valkey 9.1.2 reads the missing byte of a truncated run from behind the value's end.
   let isCutOff = false;
   const differing = script.findIndex(([name], i) => {
     if (name === 'DEL') isCutOff = false;
-    if (name === 'GET') isCutOff = endsWithin(both.real.replies[i] ?? '');
+    if (name === 'GET' && !isReferenceCurrent())
+      isCutOff ||= endsWithin(both.real.replies[i] ?? '');
     return !isCutOff && both.ours.replies[i] !== both.real.replies[i];
   });
   t.equal(differing, -1, `reply ${differing}: ${script[differing]?.join(' ')}`);

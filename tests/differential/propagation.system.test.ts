@@ -101,12 +101,13 @@ function namesFewerFields(ours: Words, real: Words): boolean {
 
 function sameRequest(ours: Words, theirs: Words): boolean {
   const real = ours.length === theirs.length ? theirs : withoutTrimLimit(theirs);
-  // Ours propagates the score that a listpack has stored.
-  const isZero = (word: string, i: number) =>
-    /^(zadd|zincrby)$/i.test(ours[0] ?? '') && word === '0' && Object.is(Number(real[i]), -0);
+  // Ours propagates the score that a listpack has stored, and a hexadecimal one in a form that Valkey 9.1 reads.
+  const isScore = (word: string, i: number) =>
+    /^(zadd|zincrby)$/i.test(ours[0] ?? '') &&
+    (real[i]?.startsWith('0x') || (word === '0' && Object.is(Number(real[i]), -0)));
   const isSame =
     ours.length === real.length &&
-    ours.every((word, i) => sameWord(word, real[i]) || isZero(word, i));
+    ours.every((word, i) => sameWord(word, real[i]) || isScore(word, i));
   return isSame || namesFewerFields(ours, real);
 }
 

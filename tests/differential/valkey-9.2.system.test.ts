@@ -37,6 +37,16 @@ const ROWS: Row[] = [
     /^\$1 0/,
     /^\$2 -0/,
   ],
+  [
+    'a distance along a meridian',
+    last(
+      'GEOADD g 10 20 a 10 20.00001 b',
+      'GEOSEARCHSTORE d g FROMMEMBER a BYRADIUS 9 m STOREDIST',
+      'ZSCORE d b',
+    ),
+    /1\.1277106254575335/,
+    /1\.1277106253612286/,
+  ],
   ['a negative count for WAIT', last('WAIT -1 1'), NO_COUNT, /^:0/],
   ['a huge count for WAITAOF', last('WAITAOF 0 2147483648 1'), NO_COUNT, /^\*2/],
   ['a large sorted set', last(LARGE, 'ZADD z 1 a', 'OBJECT ENCODING z'), /btree/, /skiplist/],

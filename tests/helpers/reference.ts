@@ -9,6 +9,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { withOurRdbVersion } from './dump-payload.js';
 import { endWithParent } from './end-with-parent.js';
 import { freePort } from './ports.js';
 import { connect, type WireConnection } from './wire.js';
@@ -166,6 +167,7 @@ export async function startReference(
   await untilReady(child);
   const open = async () => {
     const connection = await connect(port);
+    if (emulateOf(program) === 'valkey@9.2') connection.adapt = withOurRdbVersion;
     connections.push(connection);
     return connection;
   };

@@ -72,13 +72,10 @@ function withoutTimes(text: string): string {
  * Payloads of DUMP: the same bytes, in any order for unordered types. Times of hash fields and of streams are ignored,
  * because one server runs a request some milliseconds before the other.
  */
-export const dumped = by((given) => {
-  let reply = given;
+export const dumped = by((reply) => {
   const start = reply.indexOf('\n') + 1;
   const type = reply.startsWith('$') ? reply.charCodeAt(start) : -1;
   const end = reply.length - CHECKSUM_BYTES - 2;
-  // Valkey 9.2 writes its newest RDB version, and we the oldest that has the type. The checksum covers it.
-  if (type >= 0 && isReferenceCurrent()) reply = `${reply.slice(0, end - 2)}${'\0'.repeat(12)}`;
   if (STREAMS.has(type)) return [withoutTimes(reply.slice(0, end))];
   if (!UNORDERED_PAYLOADS.has(type)) return [reply];
   if (reply.charCodeAt(start) === TIMED_HASH)

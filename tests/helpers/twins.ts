@@ -6,11 +6,16 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { encodingNameOf } from '../../datatypes/keys/encoding-names.js';
 import type { Database } from '../../datatypes/keyspace/database.js';
-import { ENCODING_NAMES } from '../../datatypes/store/entry.js';
 import { createServer, type ValkeyServer } from '../../in-process/index.js';
 import { Destination } from '../../persistence/propagation.js';
-import { likeReference, needReference, type RunningReference } from './reference.js';
+import {
+  isReferenceCurrent,
+  likeReference,
+  needReference,
+  type RunningReference,
+} from './reference.js';
 import { helpSyntax } from './reply-comparison.js';
 import { connect, type WireConnection } from './wire.js';
 
@@ -173,10 +178,11 @@ function recordEffects(server: ValkeyServer, events: string[], propagated: strin
 }
 
 function storedHere(database: Database): string[] {
-  const { entries } = database.keyspace;
+  const { keyspace } = database;
+  const { entries } = keyspace;
   const stored: string[] = [];
   database.keys.forEach((ref) => {
-    const encoding = ENCODING_NAMES[entries.encoding(ref)];
+    const encoding = encodingNameOf({ keyspace, isValkey92: isReferenceCurrent() }, ref);
     stored.push(`${latin1(entries.key(ref))}: ${encoding} ${BigInt(entries.expireAtMs(ref))}`);
   });
   return stored.sort();

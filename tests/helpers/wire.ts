@@ -97,6 +97,8 @@ export class WireConnection {
   readonly socket: net.Socket;
   /** Push messages, and replies no request waits for, oldest first; `nextPush` takes from here. */
   readonly pushes: Buffer[] = [];
+  /** Applied to each reply before it is delivered. */
+  adapt = (reply: Buffer): Buffer => reply;
   private readonly replyWaiters: Waiter[] = [];
   private readonly pushWaiters: Waiter[] = [];
   private received: Buffer = Buffer.alloc(0);
@@ -168,7 +170,7 @@ export class WireConnection {
     this.chunkBytes = 0;
     let at = 0;
     for (let end = this.next(at); end !== -1; end = this.next(at)) {
-      this.deliver(Buffer.from(this.received.subarray(at, end)));
+      this.deliver(this.adapt(Buffer.from(this.received.subarray(at, end))));
       at = end;
     }
     this.received = this.received.subarray(at);

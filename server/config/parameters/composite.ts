@@ -3,6 +3,7 @@
 import { accessSync, constants, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { byteString, fromByteString } from '../../../protocol/bytes/bytes.js';
+import { parseDouble } from '../../../protocol/bytes/doubles.js';
 import { fileWord, quoted } from '../../../protocol/split-words.js';
 import { systemErrorText } from '../../../runtime/strerror.js';
 import {
@@ -210,9 +211,7 @@ export function percentiles(defaultValue: string): Parameter<readonly number[]> 
     alwaysWritten: true,
     read(words) {
       const value = withoutEmptyText(words).map((word) => {
-        const percentile = /^[+-]?(?:inf|[0-9.]+(?:e[+-]?[0-9]+)?)$/i.test(word)
-          ? Number(word.replace(/inf/i, 'Infinity'))
-          : Number.NaN;
+        const percentile = parseDouble(Buffer.from(word, 'latin1'), 0, word.length);
         if (Number.isNaN(percentile)) {
           throw new InvalidSetting('Invalid latency-tracking-info-percentiles parameters');
         }

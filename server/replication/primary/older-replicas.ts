@@ -42,7 +42,7 @@ export class OlderReplicas {
    */
   streamGetsNewerRequest(isOwn = false): void {
     if (isOwn) this.exclude('valkeySyntaxFrom', isOtherServer, 'valkey-ts');
-    else this.exclude('olderSyntaxFrom', isOlderServer, 'Valkey 9.2 or later');
+    this.exclude('olderSyntaxFrom', isOlderServer, 'Valkey 9.2 or later');
   }
 
   private exclude(

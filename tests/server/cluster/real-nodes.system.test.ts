@@ -106,6 +106,8 @@ async function administer(t: Test, real: RealVersion): Promise<void> {
   const heir = takesOurKeys ? third : second;
   const weights = nodes.map((node) => `${node.id}=${node === added ? 0 : 1}`);
   await reshard(added, heir, 5);
+  // The client of 9.2 fails, also among Valkeys, if an emptied node turns into a replica before the last move.
+  if (real.version >= 9.2) await added.ask('CONFIG SET cluster-allow-replica-migration no');
   if (takesOurKeys) await run('rebalance', addressOf(first), '--cluster-weight', ...weights);
   else await reshard(added, heir, 4);
   await untilAgreed(nodes);

@@ -4,10 +4,14 @@ import { Config } from '../../../server/config/config.js';
 import { loadConfiguration } from '../../../server/config/file.js';
 import { Tls } from '../../../server/tls/tls.js';
 import { isNewerParameter, SHARED_PARAMETERS, WIDENED_PARAMETERS } from '../../helpers/newer.js';
-import { needReference, type RunningReference } from '../../helpers/reference.js';
+import {
+  isReferenceCurrent,
+  needReference,
+  type RunningReference,
+} from '../../helpers/reference.js';
 import type { WireConnection } from '../../helpers/wire.js';
 
-const ALLOWED = { protectedAllowed: true };
+const ALLOWED = { protectedAllowed: true, isValkey92: isReferenceCurrent() };
 
 /** Valkey's reply to CONFIG SET. */
 async function realSet(wire: WireConnection, words: readonly string[]): Promise<string> {
@@ -37,7 +41,7 @@ function ourSet(config: Config, words: readonly string[]): string {
 
 function ourGet(config: Config, patterns: readonly string[]): string[] {
   return config
-    .get(patterns)
+    .get(patterns.map((one) => (isReferenceCurrent() ? one.toLowerCase() : one)))
     .filter(([name]) => !isNewerParameter(name))
     .flat();
 }
@@ -165,9 +169,18 @@ const SPECIAL_SETS: readonly (readonly string[])[] = [
   ...['101', '-1', 'a', '50.0 100.0 0', '1e1', '99.999999', '50 50', '99.99999999999', 'nan'].map(
     (value) => ['latency-tracking-info-percentiles', value],
   ),
-  ...['33.333333333', '5 x', '.5', '5.', 'inf', '0x10', '5  6', '0.0000001', '+5', ''].map(
-    (value) => ['latency-tracking-info-percentiles', value],
-  ),
+  ...[
+    '33.333333333',
+    '5 x',
+    '.5',
+    '5.',
+    'inf',
+    isReferenceCurrent() ? '0x10' : '0x',
+    '5  6',
+    '0.0000001',
+    '+5',
+    '',
+  ].map((value) => ['latency-tracking-info-percentiles', value]),
   ...[
     'save now',
     'save nosave',

@@ -10,7 +10,7 @@ import { rewrittenText } from '../../../server/config/rewrite.js';
 import { closing } from '../../helpers/closing.js';
 import { isNewerParameter } from '../../helpers/newer.js';
 import { killAtTeardown } from '../../helpers/program.js';
-import { findReference } from '../../helpers/reference.js';
+import { findRealVersions, findReference } from '../../helpers/reference.js';
 import { connect } from '../../helpers/wire.js';
 
 const NEEDS = 'needs Valkey: set VALKEY_REFERENCE to its folder';
@@ -98,7 +98,10 @@ async function realRefusal(args: readonly string[]): Promise<string> {
 
 function ourRefusal(args: readonly string[]): string {
   try {
-    loadConfiguration(new Config(), args, { version: '9.1.2', readStdin: () => '' });
+    loadConfiguration(new Config(), args, {
+      version: findRealVersions()[0].name.split(' ')[1],
+      readStdin: () => '',
+    });
   } catch (error) {
     // We add a last line with the file and the likely cause.
     if (error instanceof FatalConfigError)
@@ -237,7 +240,9 @@ t.test('DEBUG CONFIG-REWRITE-FORCE-ALL writes the same lines as Valkey', options
   loadConfiguration(config, all, { version: '9.1.2', readStdin: () => '' });
   t.equal(`${await wire.send(['DEBUG', 'CONFIG-REWRITE-FORCE-ALL'])}`, '+OK\r\n');
   const ours = rewrittenText('enable-debug-command yes\n', config, { acl: [], all: true });
-  t.strictSame(newLinesSorted(ours), newLinesSorted(readFileSync(path, 'latin1')));
+  // Valkey 9.2 writes these with a unit, and we in a form that every version reads.
+  const real = readFileSync(path, 'latin1').replaceAll('-larger-than 1mb', '-larger-than 1048576');
+  t.strictSame(newLinesSorted(ours), newLinesSorted(real));
 });
 
 /** Arguments after the configuration file, and the standard input. */

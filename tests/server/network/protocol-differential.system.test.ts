@@ -9,7 +9,12 @@ import { ODD_FRAMES, randomPieces, randomStream, withoutIds } from '../../helper
 import { FULL_RUN_ONLY } from '../../helpers/long-run.js';
 import { freePort } from '../../helpers/ports.js';
 import { startServing } from '../../helpers/program.js';
-import { findReference, likeReference, needReference } from '../../helpers/reference.js';
+import {
+  findReference,
+  isReferenceCurrent,
+  likeReference,
+  needReference,
+} from '../../helpers/reference.js';
 import { seeded } from '../../helpers/seeded.js';
 import { connect } from '../../helpers/wire.js';
 
@@ -67,7 +72,8 @@ t.test('random streams of valid and damaged requests get the same replies', asyn
     const ours = await talk(server.port, randomPieces(random, stream, 4));
     const real = await talk(reference.port, [stream]);
     // Valkey 9.1.2 never answers an inline request with a zero byte.
-    if (ours.replace('-ERR Protocol error: NUL byte in inline request\r\n', '') !== real)
+    const unanswered = '-ERR Protocol error: embedded NUL byte in inline request\r\n';
+    if ((isReferenceCurrent() ? ours : ours.replace(unanswered, '')) !== real)
       t.equal(ours, real, JSON.stringify(stream));
   }
   t.equal(server.engine.context.stats.unexpectedErrors, 0);

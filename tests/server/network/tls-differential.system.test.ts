@@ -45,7 +45,6 @@ function changesWith(authority: Authority): readonly (readonly string[])[] {
       'HIGH::!MD5:',
       'HIGH:!TLS_AES_128_GCM_SHA256',
       'HIGH:TLS_AES_128_GCM_SHA256',
-      'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256',
       '!aNULL',
       '',
     ].map((value) => ['tls-ciphers', value]),

@@ -14,12 +14,19 @@ import { peek } from '../../helpers/contents.js';
 import { startLoneNode } from '../../helpers/lone-node.js';
 import { freePort } from '../../helpers/ports.js';
 import { fileOf } from '../../helpers/rdb.js';
-import { findReference, startReference } from '../../helpers/reference.js';
+import {
+  findReference,
+  isReferenceCurrent,
+  needRedis,
+  startReference,
+} from '../../helpers/reference.js';
 import { folder, recordLog } from '../../helpers/replicas.js';
 import { until, untilReply } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
-const options = { skip: findReference() ? false : 'needs Valkey: set VALKEY_REFERENCE' };
+const options = {
+  skip: findReference() && !isReferenceCurrent() ? false : 'needs Valkey 9.1: set VALKEY_REFERENCE',
+};
 const PHSET = 'PHSET tree p FIELDS 1 f v';
 
 // Replicas reconnect once a second, so most of the time is spent waiting.
@@ -27,7 +34,7 @@ t.jobs = 8;
 
 const asking = (wire) => async (line: string) => `${await wire.send(line.split(' '))}`;
 
-async function startOurs(t: Test, settings = {}) {
+async function startOurs(t: Test, settings = {}, modules = []) {
   const dir = folder(t);
   const config = {
     save: '',
@@ -36,7 +43,7 @@ async function startOurs(t: Test, settings = {}) {
     'repl-diskless-sync-delay': 0,
     ...settings,
   };
-  const server = closing(t, await createServer({ config }));
+  const server = closing(t, await createServer({ config, modules }));
   const wire = closing(t, await connect(server.port));
   return { server, dir, port: server.port, ask: asking(wire), log: recordLog({ server }) };
 }
@@ -299,3 +306,47 @@ t.test(
     t.equal(await old.ask('DEBUG DIGEST'), await primary.ask('DEBUG DIGEST'));
   },
 );
+
+t.test('a replica of Valkey 9.2 is never sent what only Redis or valkey-ts can run', async (t) => {
+  async function isDroppedAfter(ours, write: () => unknown) {
+    const replica = net.connect(ours.port, '127.0.0.1');
+    t.teardown(() => replica.destroy());
+    let stream = '';
+    replica.on('data', (bytes) => {
+      stream += bytes;
+    });
+    replica.write('REPLCONF capa psync2 version 9.2.2\r\n');
+    await until(() => stream.includes('+OK'));
+    replica.write('PSYNC ? -1\r\n');
+    await untilReply(() => ours.ask('INFO replication'), /state=online/);
+    await write();
+    await until(() => replica.readableEnded || stream.includes('the end'));
+    return replica.readableEnded;
+  }
+  for (const [line, isDropped] of [
+    [PHSET, false],
+    ['TS.ADD series 1 1', true],
+    ['CMS.INITBYDIM sketch 9 9', true],
+  ] as const) {
+    const ours = await startOurs(t, {}, ['timeseries', 'sketches']);
+    const write = async () => {
+      await ours.ask(line);
+      await ours.server.call('PUBLISH', 'c', 'the end');
+    };
+    t.equal(await isDroppedAfter(ours, write), isDropped, line);
+  }
+  await t.test('behind a replica of Redis', async (t) => {
+    const redis = await needRedis(t, '8.8', ['--repl-diskless-sync-delay', '0']);
+    if (redis === null) return;
+    const bridge = await startOurs(t);
+    await bridge.ask(`REPLICAOF 127.0.0.1 ${redis.port}`);
+    await untilReply(() => bridge.ask('INFO replication'), /link_status:up/);
+    const write = () =>
+      redis.wire.pipeline([
+        ['SET', 'a', 'x'],
+        ['BITOP', 'DIFF', 'd', 'a', 'b'],
+        ['PUBLISH', 'c', 'the end'],
+      ]);
+    t.ok(await isDroppedAfter(bridge, write));
+  });
+});
