@@ -177,5 +177,5 @@ t.test('a user of an included file starts as CONFIG REWRITE has saved it', async
 
 t.test('a role line without a name says so', async (t) => {
   const files = { 'valkey.conf': 'aclfile DIR/users.acl\n', 'users.acl': 'role\n' };
-  await t.rejects((await setUp(t, files)).restart(), /role keyword followed by the role name/);
+  await t.rejects((await setUp(t, files)).restart(), /role line requires a role name/);
 });

@@ -91,7 +91,8 @@ async function stop(child: ChildProcess): Promise<void> {
 async function answers(ask, requests: readonly string[][]): Promise<string[]> {
   const all = [];
   for (const request of requests) all.push(`${request}: ${await ask(...request)}`);
-  return all;
+  // ACL GETUSER of Valkey 9.1 has no field for roles.
+  return all.map((one) => one.replace(/: \*16(.*)\$5\r\nroles\r\n\*0\r\n$/s, ': *14$1'));
 }
 
 for (const text of TEXTS) {
