@@ -2,6 +2,7 @@
 
 import net from 'node:net';
 import { getSystemErrorName } from 'node:util';
+import { loadFfi } from './ffi.js';
 import { orElse } from './probes.js';
 
 /** Flag of libuv: an IPv6 socket does not accept IPv4 connections. */
@@ -82,11 +83,7 @@ const [SOL_SOCKET, SO_REUSEADDR] = [1, 2];
  * long as nobody listens there.
  */
 function forbidReuse(descriptor: number): void {
-  const { emitWarning } = process;
-  // The user has not asked for this experimental module, and can do nothing about its warning.
-  process.emitWarning = () => {};
-  const ffi = orElse(undefined, () => process.getBuiltinModule('node:ffi'));
-  process.emitWarning = emitWarning;
+  const ffi = loadFfi();
   if (ffi === undefined) return;
   const { functions, lib } = ffi.dlopen(null, {
     setsockopt: { arguments: ['i32', 'i32', 'i32', 'pointer', 'u32'], return: 'i32' },

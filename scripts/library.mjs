@@ -50,7 +50,7 @@ const WRAPPER_ARGUMENTS =
   "'use strict'; const WRAPPER_ARGUMENTS = typeof arguments === 'object' ? [...arguments] : [];";
 const REJECT_BUNDLING = `${LOADER}.rejectBundling();\n`;
 /** See testkit/loading/guard.ts. */
-const LOAD_GUARD = `${LOADER}.load('./guard.cjs');\n`;
+const LOAD_GUARD = `${LOADER}.load('./guard.cjs').prepareDate();\n`;
 /** jest hands a test's mocks of Node's modules to every file that it loads. */
 const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !process.versions.bun) {
   const usual = require;
@@ -59,10 +59,11 @@ const BYPASS_MOCKS = `if (typeof jest === 'object' && jest.requireActual && !pro
 /** For the files that all test files of a thread share. */
 const COPY_BUILT_INS = "require = require('./built-ins.cjs').withoutTestDoubles(require);\n";
 
-/** jest loads a preset in its main process, where the global setup runs. */
+/** jest loads a preset in its main process, where the global setup runs. It runs again when jest has named the test file. */
 const JEST_PRESET = `'use strict';
 require('./register.cjs');
-module.exports = { setupFiles: [require.resolve('./register.cjs')] };
+require('./guard.cjs').prepareDate();
+module.exports = { setupFiles: [require.resolve('./register.cjs')], setupFilesAfterEnv: [__filename] };
 `;
 
 /** As `writeModules` and esbuild name an export for Node. */

@@ -29,7 +29,7 @@ export function presetServer(): ValkeyServer {
   return server;
 }
 
-export { prepareClock } from './skipping.js';
+export { followMochaFiles, prepareClock } from './skipping.js';
 
 export function releaseProcess(): void {
   serversInUse.releaseProcess();

@@ -5,8 +5,12 @@ import { skipping } from '../in-process/start.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
+import { type MochaContext, onMochaFile } from '../redirect/runners/mocha.js';
+import { vitestWorker } from '../redirect/runners/vitest.js';
 import { ServerTime } from '../redirect/skip/server-time.js';
 import { startSkipping } from '../redirect/skip/skipping-time.js';
+import { runningFile } from './loading/early-date.js';
+import { IS_MAIN_REALM } from './loading/main-realm.js';
 import type { ProjectFile } from './project/project-file.js';
 
 /** What the running suite says of jumps; undefined if none runs, or it names no clock. */
@@ -30,6 +34,27 @@ function isLauncher(): boolean {
   return /[\\/](jest|vitest|ava|tap)(\.[cm]?js)?$/.test(argv[1] ?? '') && !env.JEST_WORKER_ID;
 }
 
+/** Whether Node has loaded the preset into a process of jest or vitest, before the runner. */
+function isBeneathRunner(): boolean {
+  const { argv, env, execArgv } = process;
+  return (
+    IS_MAIN_REALM &&
+    /[\\/](jest|vitest)(\.[cm]?js)?$|[\\/](jest-worker|tinypool|vitest)[\\/](build|dist)[\\/]/.test(
+      argv[1] ?? '',
+    ) &&
+    `${execArgv} ${env.NODE_OPTIONS}`.includes('valkey-ts/register')
+  );
+}
+
+/** mocha runs all files in one process. */
+let mochaFile: string | undefined;
+
+/** Call it in a `before` hook of mocha's root. */
+export function followMochaFiles(context: object): void {
+  if (skipping.newClock !== null)
+    onMochaFile(context as MochaContext, (file) => (mochaFile = file));
+}
+
 /**
  * Call it before a test server starts.
  *
@@ -43,6 +68,10 @@ export function prepareClock<T>(clock: T): T | 'timers' {
     throw new Error(
       "Cannot use the clock 'skip': it needs Node. Run the tests there, or use the clock 'manual'",
     );
+  if (isEverywhere && isBeneathRunner())
+    throw new Error(
+      "valkey-ts: cannot use the clock 'skip': jest and vitest must load the preset themselves, so that each test file gets it. Remove valkey-ts/register from Node's options, and use jest's --preset valkey-ts, or vitest's setupFiles",
+    );
   appendEvent(currentRun(), { kind: 'skips' });
   if (isLauncher()) return clock === 'skip' ? 'timers' : clock;
   const mayJump = (): boolean => suiteClock.skips() ?? isEverywhere;
@@ -50,9 +79,13 @@ export function prepareClock<T>(clock: T): T | 'timers' {
     mayJump,
     haveTestsEnded: () => addressGuard.haveTestsEnded,
     open: addressGuard.openClients(),
+    file: () => mochaFile ?? runningFile(),
     tell,
   });
   skipping.newClock = () => new ServerTime(time);
   testFile.atEnd(() => time.close());
+  // vitest kills its workers.
+  vitestWorker()?.onCleanup?.(() => time.endFile());
+  if (IS_MAIN_REALM) process.once('exit', () => time.endFile());
   return clock;
 }

@@ -67,6 +67,14 @@ export function watchMocha(context: MochaContext, tests: TestListener): void {
   }).install();
 }
 
+/** Calls back before each test and hook, with its file. Call it in a `before` hook. */
+export function onMochaFile({ test }: MochaContext, note: (file: string) => unknown): void {
+  new ReplacedMethod(Object.getPrototypeOf(Object.getPrototypeOf(test)), 'run', (self) => {
+    const { file } = self as Runnable;
+    if (file) note(file);
+  }).install();
+}
+
 const moveLastToFront = (hooks: Runnable[]): number => hooks.unshift(hooks.pop() as Runnable);
 
 /** @param entered - Called in the suite's first hook. */

@@ -1,5 +1,8 @@
 /** Makes each way to read the time in a realm follow another clock. */
 import { performance } from 'node:perf_hooks';
+import { standInForDate } from './date-class.js';
+import { followHttpDate } from './http-date.js';
+import { isCalledFrom } from './runner-timers.js';
 
 /** The globals of a test file. jest gives each its own `process` too. */
 export interface Realm {
@@ -11,7 +14,7 @@ export interface Realm {
     readonly Now: Record<string, (zone?: unknown) => unknown>;
     readonly Instant: InstantClass;
   };
-  readonly WebAssembly: object;
+  readonly __vitest_index__?: { readonly vi?: { useRealTimers(): unknown } };
 }
 
 interface InstantClass {
@@ -30,25 +33,32 @@ export class Dates {
   /**
    * @param dateMs - Returns the date, in whole ms since 1970.
    * @param aheadMs - Returns how far the clock is ahead of real time.
-   * @param wantsReal - Whether the caller of `new Date()` gets the real date.
+   * @param haveTestsEnded - From then on, mocha gets the real date for the duration of its run.
    */
-  constructor(realm: Realm, dateMs: () => number, aheadMs: () => number, wantsReal: () => boolean) {
+  constructor(
+    realm: Realm,
+    dateMs: () => number,
+    aheadMs: () => number,
+    haveTestsEnded: () => boolean,
+  ) {
     // When it loads, `node:test` keeps the `hrtime` with which it times tests.
     process.getBuiltinModule('node:test');
-    const { Date: RealDate, process: own, Temporal } = realm;
+    const { process: own, Temporal } = realm;
+    const { own: ownDate, real: RealDate, traps } = standInForDate(realm);
+    const wantsReal = (): boolean => haveTestsEnded() && isCalledFrom(/mocha.*stats-collector/);
     this.realm = realm;
     this.realDate = RealDate;
     this.now = function now() {
       return dateMs();
     };
-    this.ownDate = new Proxy(RealDate, {
-      apply: () => new RealDate(dateMs()).toString(),
-      construct: (_, args, Class) =>
-        Reflect.construct(RealDate, args.length > 0 || wantsReal() ? args : [dateMs()], Class),
-    });
-    this.replace(realm, 'Date', this.ownDate);
+    this.ownDate = ownDate;
+    this.replace(traps, 'apply', () => new RealDate(dateMs()).toString());
+    this.replace(traps, 'construct', (_: unknown, args: unknown[], Class: DateConstructor) =>
+      Reflect.construct(RealDate, args.length > 0 || wantsReal() ? args : [dateMs()], Class),
+    );
     this.replace(RealDate, 'now', this.now);
-    this.replace(RealDate.prototype, 'constructor', this.ownDate);
+    this.undo.push(followHttpDate(() => new RealDate(dateMs()).toUTCString()));
+    this.meetFakeTimers(dateMs);
     for (const one of new Set([performance, realm.performance ?? performance]) as Set<{
       now(): number;
     }>)
@@ -65,14 +75,35 @@ export class Dates {
       this.replace(Now, `plain${kind}ISO`, (zone?: unknown) => zoned(zone)[`toPlain${kind}`]?.());
   }
 
-  /** Whether no fake of a test has taken over. vitest ends some fakes with the `Date` that it has found before ours. */
+  /** Whether no fake of a test has taken over. */
   get areInForce(): boolean {
-    if (this.realm.Date === this.realDate) this.realm.Date = this.ownDate;
+    this.reclaimClass();
     return this.realm.Date === this.ownDate && this.realDate.now === this.now;
   }
 
   restore(): void {
     for (const undo of this.undo.splice(0)) undo();
+  }
+
+  private meetFakeTimers(dateMs: () => number): void {
+    const { realm } = this;
+    // jest starts its fake timers at the date of its own realm.
+    const { now } = Date;
+    if (now !== this.now)
+      this.replace(Date, 'now', () => (isCalledFrom(/[\\/]fake-timers[\\/]/) ? dateMs() : now()));
+    const vi = realm.__vitest_index__?.vi;
+    const useRealTimers = vi?.useRealTimers;
+    if (vi === undefined || useRealTimers === undefined) return;
+    this.replace(vi, 'useRealTimers', () => {
+      const result = useRealTimers();
+      this.reclaimClass();
+      return result;
+    });
+  }
+
+  /** vitest ends some fakes with the `Date` that it has found before ours. */
+  private reclaimClass(): void {
+    if (this.realm.Date === this.realDate) this.realm.Date = this.ownDate;
   }
 
   private replace(owner: object, name: string, value: unknown): void {

@@ -1,198 +1,163 @@
-/** Tells whether this thread waits for anything but its timers. When in doubt, it says so. */
-import { AsyncResource, asyncWrapProviders } from 'node:async_hooks';
-import channels from 'node:diagnostics_channel';
-import { Socket } from 'node:net';
+/** Tells whether this thread waits for anything but its timers. What is not known to be idle is work. */
+import { AsyncResource, asyncWrapProviders, createHook } from 'node:async_hooks';
+import { syncBuiltinESMExports } from 'node:module';
+import type { Socket } from 'node:net';
+import { isMainThread, MessagePort, parentPort } from 'node:worker_threads';
+import { loadFfi } from '../../runtime/ffi.js';
 import { elapsedNow } from '../../runtime/true-timers.js';
 import { ReplacedMethod } from '../replaced-method.js';
+import { Connections } from './connections.js';
+import { DOUBT_MS } from './exchange.js';
 
-/** Node lists its requests to the system, as for files and lookups, and the children that it waits for. */
-const LISTED_WORK = /Req|ConnectWrap|WriteWrap|ShutdownWrap|SendWrap|ProcessWrap/;
-/** The resources that Node's JavaScript creates. Any other type that Node does not name is an add-on's. */
-const OF_JAVASCRIPT = /^(Timeout|Immediate|TickObject|Microtask|PROMISE)$/;
-/** An answer may arrive in parts. */
-const AFTER_ANSWER_MS = 20;
-/** How long a sign of work counts that may never be followed by anything, such as a new connection without a request. */
-const DOUBT_MS = 1000;
-const ADD_ON_DOUBT_MS = 10_000;
+/** The types of async resources that are idle, or whose work `Connections` or libuv's count of requests shows. */
+const NOT_WORK = new Set(
+  `Immediate TickObject Microtask PROMISE
+  BLOBREADER DIRHANDLE DNSCHANNEL ELDHISTOGRAM FILEHANDLE HEAPSNAPSHOT LOCKS SIGINTWATCHDOG SIGNALWRAP TTYWRAP
+  HTTP2SESSION HTTP2STREAM HTTPCLIENTREQUEST HTTPINCOMINGMESSAGE JSSTREAM PIPESERVERWRAP PIPEWRAP STREAMPIPE TCPSERVERWRAP TCPWRAP TLSWRAP
+  FILEHANDLECLOSEREQ FSREQCALLBACK FSREQPROMISE GETADDRINFOREQWRAP GETNAMEINFOREQWRAP ZLIB
+  PIPECONNECTWRAP SHUTDOWNWRAP TCPCONNECTWRAP UDPSENDWRAP WRITEWRAP`.split(/\s+/),
+);
+/** A job of `crypto` is a request of libuv too, unless it is synchronous. */
+const CRYPTO_JOB = /REQUEST$/;
+const NAMES: Readonly<Record<string, string>> = {
+  FSEVENTWRAP: 'a file watcher',
+  MESSAGEPORT: 'a worker or message port',
+  PROCESSWRAP: 'a child process',
+  QUERYWRAP: 'a DNS query',
+  STATWATCHER: 'a file watcher',
+  UDPWRAP: 'a UDP socket',
+  WORKER: 'a worker or message port',
+};
+/** The offset of `active_reqs` in `uv_loop_t`, which libuv's public header fixes. */
+const REQUESTS_AT = process.arch.includes('64') || process.arch === 's390x' ? 32n : 16n;
 
-/** What a socket that this thread has opened is waiting for. */
-interface Exchange {
-  /** Whether it has written since it has last read. */
-  isAsking: boolean;
-  /** Its writes, less its reads. */
-  unanswered: number;
-  /** In real time. */
-  quietFromMs: number;
+interface Handle {
+  /** Undefined once it is gone. */
+  hasRef(): boolean | undefined;
 }
 
-interface Message {
-  readonly request: { readonly origin?: unknown; readonly socket?: Socket };
-  readonly response?: { once(event: 'close', listener: () => void): unknown };
-  readonly socket: Socket;
-  readonly stream: { readonly session?: { readonly socket: Socket } };
+interface Job {
+  readonly name: string;
+  /** In real time. */
+  readonly untilMs: number;
+}
+
+/** The globals of a test file that start work. */
+export interface WorkingRealm {
+  readonly Atomics: object;
+  readonly WebAssembly: object;
 }
 
 export class OutsideWork {
-  /** Work in other threads, by its async ID, and the real time until which it counts. */
-  private readonly jobs = new Map<number, number>();
-  /** Each returns whether its resource is busy, or undefined once that is gone. */
-  private readonly probes = new Set<() => boolean | undefined>();
-  private readonly exchanges = new Map<Socket, Exchange>();
-  private readonly accepted = new Set<Socket>();
-  /** HTTP requests and streams whose response has not ended, with their sockets. */
-  private readonly requests = new Map<object, Socket>();
-  /** A runner's worker has one to its parent. */
-  private readonly ownPorts = countOf('MessagePort', process.getActiveResourcesInfo());
-  private compilations = 0;
+  private readonly countRequests = requestCounter();
+  private readonly connections: Connections;
+  /** Each is work while it keeps the process alive. */
+  private readonly handles = new Map<WeakRef<Handle>, string>();
+  private readonly known = new WeakSet<object>(parentPort ? [parentPort] : []);
+  /** Each is work until it calls back or is destroyed. By its async ID. */
+  private readonly jobs = new Map<number, Job>();
+  private readonly endOfJobs = createHook({
+    destroy: (id) => this.ended(id),
+    trackPromises: false,
+  });
+  /** Work that has no async resource. */
+  private readonly promises = new Map<unknown, string>();
   private readonly methods: readonly ReplacedMethod[];
-  private readonly listeners: Readonly<Record<string, (message: Message) => unknown>> = {
-    'net.server.socket': ({ socket }) =>
-      this.accepted.add(socket.once('close', () => this.accepted.delete(socket))),
-    'undici:client:sendHeaders': ({ request, socket }) => this.requests.set(request, socket),
-    'undici:request:trailers': ({ request }) => this.requests.delete(request),
-    'undici:request:error': ({ request }) => this.requests.delete(request),
-    'http.client.response.finish': ({ request, response }) => {
-      if (request.socket) this.requests.set(request, request.socket);
-      response?.once('close', () => this.requests.delete(request));
-    },
-    'http2.client.stream.created': ({ stream }) =>
-      stream.session && this.requests.set(stream, stream.session.socket),
-    'http2.client.stream.close': ({ stream }) => this.requests.delete(stream),
-  };
 
-  /** @param open - The sockets that are connected already. */
-  constructor(open: readonly Socket[], realm: { readonly WebAssembly: object }) {
-    for (const socket of open) this.watch(socket, 0);
-    const onSocket = (name: string, note: (socket: Socket) => void): ReplacedMethod =>
-      new ReplacedMethod(Socket.prototype, name, (socket) => void note(socket as Socket));
-    const counted = (name: string): ReplacedMethod =>
-      new ReplacedMethod(realm.WebAssembly, name, (self, args, original) => {
-        this.compilations++;
-        return (Reflect.apply(original, self, args) as Promise<unknown>).finally(
-          () => this.compilations--,
-        );
-      });
+  /** @param open - The sockets that are connected already. @throws {Error} When this Node has no `node:ffi`. */
+  constructor(open: readonly Socket[], realm: WorkingRealm) {
+    this.connections = new Connections(open);
+    const { _getActiveHandles } = process as unknown as { _getActiveHandles(): object[] };
+    for (const one of _getActiveHandles()) {
+      if (!(one instanceof MessagePort)) {
+        if ('spawnfile' in one) this.watch(Reflect.get(one, '_handle'), 'PROCESSWRAP');
+      } else if (isMainThread) this.watch(one, 'MESSAGEPORT');
+      // A runner's worker has one to its parent.
+      else this.known.add(one);
+    }
     this.methods = [
-      onSocket('connect', (socket) => this.watch(socket, DOUBT_MS)),
-      onSocket('_write', (socket) => this.note(socket, true)),
-      onSocket('_writev', (socket) => this.note(socket, true)),
-      onSocket('push', (socket) => this.note(socket, false)),
-      counted('compile'),
-      counted('instantiate'),
+      // The thread of a module loader may be older than this object.
+      new ReplacedMethod(MessagePort.prototype, 'ref', (port) => this.watch(port, 'MESSAGEPORT')),
+      ...['compile', 'compileStreaming', 'instantiate', 'instantiateStreaming']
+        .filter((name) => name in realm.WebAssembly)
+        .map((name) => this.counted(realm.WebAssembly, name)),
+      this.counted(realm.Atomics, 'waitAsync'),
+      this.counted(process.getBuiltinModule('node:vm'), 'measureMemory'),
+      this.counted(process.getBuiltinModule('node:worker_threads'), 'postMessageToThread'),
     ];
     for (const method of this.methods) method.install();
-    for (const [name, listener] of Object.entries(this.listeners))
-      channels.subscribe(name, listener as () => void);
+    syncBuiltinESMExports();
   }
 
   close(): void {
     for (const method of this.methods) method.restore();
-    for (const [name, listener] of Object.entries(this.listeners))
-      channels.unsubscribe(name, listener as () => void);
+    this.connections.close();
+    this.endOfJobs.disable();
   }
 
-  /** Call it for each new async resource. */
+  /** Call it for each new async resource but a timer. */
   began(id: number, type: string, resource: object): void {
-    if (OF_JAVASCRIPT.test(type) || resource instanceof AsyncResource) return;
-    const { run } = resource as { run?: () => unknown };
-    if (!(type in asyncWrapProviders)) this.jobs.set(id, elapsedNow() + ADD_ON_DOUBT_MS);
-    else if (type === 'QUERYWRAP') this.jobs.set(id, elapsedNow() + ADD_ON_DOUBT_MS);
-    else if (type === 'ZLIB')
-      this.probe(resource as { buffer?: unknown; close?: unknown }, ({ buffer }) =>
-        Boolean(buffer),
-      );
-    else if (type === 'WORKER')
-      this.probe(resource as { hasRef(): boolean }, (one) => one.hasRef());
-    else if (type.endsWith('REQUEST') && run !== undefined) {
-      // A job of `crypto` returns its result in an array, unless it runs in the thread pool.
-      const watched = (): unknown => {
-        const result = run.call(resource);
-        if (!Array.isArray(result)) this.jobs.set(id, Number.POSITIVE_INFINITY);
-        return result;
-      };
-      Object.assign(resource, { run: watched });
+    if (NOT_WORK.has(type) || resource instanceof AsyncResource) return;
+    if (!(type in asyncWrapProviders))
+      this.jobs.set(id, { name: `an add-on (${type})`, untilMs: elapsedNow() + DOUBT_MS });
+    else if ('hasRef' in resource) this.watch(resource, type);
+    else if (!CRYPTO_JOB.test(type)) {
+      this.jobs.set(id, { name: NAMES[type] ?? type, untilMs: Number.POSITIVE_INFINITY });
+      this.endOfJobs.enable();
     }
   }
 
   /** Call it before each callback. */
-  calledBack(id: number): void {
-    this.jobs.delete(id);
+  ended(id: number): void {
+    if (this.jobs.delete(id) && this.jobs.size === 0) this.endOfJobs.disable();
   }
 
-  /** @param listed - The result of `process.getActiveResourcesInfo`. */
-  isUnderWay(listed: readonly string[]): boolean {
-    if (this.compilations > 0 || listed.some((name) => LISTED_WORK.test(name))) return true;
-    if (countOf('MessagePort', listed) > this.ownPorts) return true;
-    const nowMs = elapsedNow();
-    for (const [id, untilMs] of this.jobs) {
-      if (nowMs < untilMs) return true;
-      this.jobs.delete(id);
+  /** @returns What is under way, in words for the user; undefined if nothing is. */
+  underWay(): string | undefined {
+    if (this.countRequests() > 0) return 'files, the network or the thread pool';
+    for (const name of this.promises.values()) return name;
+    for (const [id, { name, untilMs }] of this.jobs) {
+      if (elapsedNow() < untilMs) return name;
+      this.ended(id);
     }
-    for (const probe of this.probes) {
-      const isBusy = probe();
-      if (isBusy) return true;
-      if (isBusy === undefined) this.probes.delete(probe);
+    for (const [weak, type] of this.handles) {
+      const isAwaited = weak.deref()?.hasRef();
+      if (isAwaited) return NAMES[type] ?? type;
+      if (isAwaited === undefined) this.handles.delete(weak);
     }
-    for (const [request, socket] of this.requests) {
-      if (socket.destroyed ?? true) this.requests.delete(request);
-      else if (this.peerOf(socket) === undefined) return true;
-    }
-    return this.exchanges
-      .entries()
-      .some(([socket, exchange]) => this.isWaiting(socket, exchange, nowMs));
+    return this.connections.awaited();
   }
 
-  private isWaiting(socket: Socket, { isAsking, quietFromMs }: Exchange, nowMs: number): boolean {
-    if (socket.destroyed) return !this.exchanges.delete(socket);
-    // A socket that leads to a server in memory has methods of its own: see socket-link.ts.
-    if (Object.hasOwn(socket, '_write')) return false;
-    const peer = this.peerOf(socket);
-    if (peer === undefined) return socket.connecting || isAsking || nowMs < quietFromMs;
-    // A server of this thread waits for timers too. But the system may hold bytes back.
-    if ('encrypted' in socket) return nowMs < quietFromMs;
-    return peer.bytesRead < socket.bytesWritten || socket.bytesRead < peer.bytesWritten;
+  private watch(handle: unknown, type: string): void {
+    if (!handle || this.known.has(handle)) return;
+    this.known.add(handle);
+    this.handles.set(new WeakRef(handle as Handle), type);
   }
 
-  private peerOf({ localPort, remotePort }: Socket): Socket | undefined {
-    return this.accepted
-      .values()
-      .find((one) => one.remotePort === localPort && one.localPort === remotePort);
-  }
-
-  private probe<T extends object>(resource: T, isBusy: (resource: T) => boolean): void {
-    const weak = new WeakRef(resource);
-    this.probes.add(() => {
-      const one = weak.deref();
-      return one && isBusy(one) === true;
+  private counted(owner: object, name: string): ReplacedMethod {
+    return new ReplacedMethod(owner, name, (self, args, original) => {
+      const result = Reflect.apply(original, self, args) as Promise<unknown> & { value?: unknown };
+      // `waitAsync` wraps its promise, or has a word in its place.
+      const promise = (result.value ?? result) as Promise<unknown>;
+      if (typeof promise === 'string') return result;
+      this.promises.set(promise, `a call of ${name}`);
+      const counted = promise.finally(() => this.promises.delete(promise));
+      return promise === result ? counted : result;
     });
-  }
-
-  /** @param doubtMs - Some servers speak first, and a handshake of TLS is no write. */
-  private watch(socket: Socket, doubtMs: number): void {
-    const exchange = { isAsking: false, unanswered: 0, quietFromMs: 0 };
-    this.exchanges.set(socket, exchange);
-    socket.once('connect', () => (exchange.quietFromMs = elapsedNow() + doubtMs));
-    socket.once('close', () => socket.destroyed && this.exchanges.delete(socket));
-  }
-
-  private note(socket: Socket, isWrite: boolean): void {
-    const parent = (socket as { _parent?: Socket | null })._parent;
-    // A TLS socket may wrap one that was connected before.
-    if (parent && this.exchanges.delete(parent)) this.watch(socket, 0);
-    const exchange = this.exchanges.get(socket);
-    if (exchange === undefined) return;
-    const isInDoubt = !isWrite && exchange.unanswered > 1;
-    // One read may have had the answers to all requests, so that doubt ends with the next pause.
-    const earlier =
-      isWrite && !exchange.isAsking && elapsedNow() >= exchange.quietFromMs
-        ? 0
-        : exchange.unanswered;
-    exchange.unanswered = Math.max(0, earlier + (isWrite ? 1 : -1));
-    exchange.isAsking = isWrite;
-    exchange.quietFromMs = elapsedNow() + (isInDoubt ? DOUBT_MS : AFTER_ANSWER_MS);
   }
 }
 
-function countOf(wanted: string, names: readonly string[]): number {
-  return names.filter((name) => name === wanted).length;
+/**
+ * libuv counts its requests: file access, lookups, writes, and all work in the thread pool, whoever has queued it. Node lists only
+ * some of them, and async hooks do not tell of those that fail before they begin.
+ */
+function requestCounter(): () => number {
+  const ffi = loadFfi();
+  if (ffi === undefined)
+    throw new Error(
+      "Cannot use the clock 'skip': it needs Node 26.9 or later, with the module node:ffi. Run the tests there, or use the clock 'manual'",
+    );
+  const address = ffi.getCurrentEventLoop() + REQUESTS_AT;
+  const count = new Uint32Array(ffi.toArrayBuffer(address, 4, false));
+  return () => count[0] as number;
 }

@@ -1,45 +1,67 @@
-/** Recognizes the timers of a test runner, which stay in real time so that a test that hangs still fails. */
+/** Recognizes the timers of a test runner, by the code that sets them. */
 import { getCallSites } from 'node:util';
+import type { Timeout } from './timer-queue.js';
 
-const MAX_FRAMES = 12;
-/** A stack takes 50 µs, which the many short timers of a polling loop are spared. */
+/** Enough to reach the code that has called `setTimeout`, and that which has called it. */
+const FRAMES = { toCaller: 11, toPurpose: 18 };
+/** A stack takes 20 µs, which the many short timers of a polling loop are spared. */
 const MIN_LIMIT_MS = 20;
 const NODE_TIMERS = /^node:(internal\/(async_hooks|timers)|timers)/;
 const RUNNER =
-  /^node:internal\/test_runner\/|[\\/]node_modules[\\/](jest-(circus|jasmine2|runner|worker)|@jest[\\/](core|reporters)|@vitest[\\/]runner|vitest|birpc|tinypool|mocha|ava|@tapjs)[\\/]/;
-const VITEST = /[\\/]@?vitest[\\/]/;
-/** These wait on behalf of a test. */
-const HELPER = /waitFor|waitUntil|poll|spy|mock/i;
-/** vitest's shorter timers poll for a test, or delay its own messages. */
-const MAX_HELPER_MS = 1000;
+  /^node:internal\/test_runner\/|[\\/]node_modules[\\/](jest-(circus|jasmine2)|@vitest[\\/]runner|vitest|mocha|ava|@tapjs)[\\/]/;
+/** These packages, and these functions of vitest, talk to other processes of the runner. */
+const PLUMBING_FILE =
+  /[\\/]node_modules[\\/](jest-(runner|worker)|@jest[\\/](core|reporters)|birpc|tinypool)[\\/]/;
+const PLUMBING_FUNCTION = /^((safeS|s)endCall|call|updateTask)$/;
+/** These pause between two attempts of a poll, or of a test. */
+const PAUSE_FUNCTION = /^(poller|delay|check|waitNextTick)$/;
+
+/** The sources of callbacks that no runner has set. A client may set a timer for each command. */
+const usersCallbacks = new Set<string>();
+const MAX_CALLBACKS = 1000;
+/** Shorter sources, such as that of a promise's `resolve`, say nothing about their place. */
+const MIN_SOURCE_LENGTH = 40;
 
 /**
  * Call it while Node creates a timer.
  *
- * @returns `limit` for the time limit of a test or hook, `other` for any other timer of a runner, and else undefined.
+ * @returns `limit` for the time limit of a test, hook or poll, `plumbing` for what must keep real time, and else `wait`.
  */
-export function runnerTimerKind(delayMs: number): 'limit' | 'other' | undefined {
-  if (delayMs < MIN_LIMIT_MS) return undefined;
-  const frames = getCallSites(MAX_FRAMES, { sourceMap: false });
-  const start = frames.findIndex(({ scriptName }) => NODE_TIMERS.test(scriptName));
-  const callers = frames
-    .slice(start)
-    .filter(({ scriptName }) => scriptName !== '' && !NODE_TIMERS.test(scriptName));
-  const file = callers[0]?.scriptName ?? '';
-  if (!RUNNER.test(file)) return undefined;
-  const names = callers
-    .slice(0, 3)
-    .filter(({ scriptName }) => scriptName === file)
-    .map(({ functionName }) => functionName);
-  if (names.includes('runWithTimeout')) return 'limit';
-  if (names.some((name) => HELPER.test(name))) return undefined;
-  return VITEST.test(file) ? (delayMs > MAX_HELPER_MS ? 'other' : undefined) : 'limit';
+export function timerKind({
+  _idleTimeout,
+  _onTimeout,
+  _repeat,
+}: Timeout): 'limit' | 'plumbing' | 'wait' {
+  if (_idleTimeout < MIN_LIMIT_MS) return 'wait';
+  const source = Function.prototype.toString.call(_onTimeout);
+  if (usersCallbacks.has(source)) return 'wait';
+  const file = callers(FRAMES.toCaller)[0]?.scriptName ?? '';
+  if (PLUMBING_FILE.test(file)) return 'plumbing';
+  if (!RUNNER.test(file)) {
+    if (source.length >= MIN_SOURCE_LENGTH && usersCallbacks.size < MAX_CALLBACKS)
+      usersCallbacks.add(source);
+    return 'wait';
+  }
+  const frames = callers(FRAMES.toPurpose);
+  const end = frames.findIndex(({ scriptName }) => !RUNNER.test(scriptName));
+  const names = frames.slice(0, end < 0 ? undefined : end).map(({ functionName }) => functionName);
+  if (file.includes('vitest') && names.slice(0, 4).some((name) => PLUMBING_FUNCTION.test(name)))
+    return 'plumbing';
+  const isPause = _repeat !== null || PAUSE_FUNCTION.test(names.find((name) => name !== '') ?? '');
+  return isPause ? 'wait' : 'limit';
 }
 
-/** Whether a runner reads the date, as mocha does for the duration of a run. */
-export function isRunnerReading(): boolean {
-  return getCallSites(MAX_FRAMES, { sourceMap: false }).some(({ scriptName }) =>
-    /[\\/]mocha[\\/].*stats-collector/.test(scriptName),
+function callers(count: number): ReturnType<typeof getCallSites> {
+  const frames = getCallSites(count, { sourceMap: false });
+  return frames
+    .slice(frames.findIndex(({ scriptName }) => NODE_TIMERS.test(scriptName)))
+    .filter(({ scriptName }) => scriptName !== '' && !NODE_TIMERS.test(scriptName));
+}
+
+/** Whether the running code was called from such a file. */
+export function isCalledFrom(file: RegExp): boolean {
+  return getCallSites(FRAMES.toCaller, { sourceMap: false }).some(({ scriptName }) =>
+    file.test(scriptName),
   );
 }
 

@@ -1,13 +1,11 @@
 /**
  * The time of the clock `skip`. It passes like real time, except that it stands still while a server works, and jumps to the
  * next timer when nothing else is under way. See "Skipping waits" in docs/development/architecture.md.
- *
- * No timer function is replaced. An async hook sees each `Timeout` before Node schedules it, so references that a library has
- * kept count too, and so do the timers within Node. Node keeps the object for `ref` and `clearTimeout`, but never runs it.
  */
-import { AsyncResource, createHook } from 'node:async_hooks';
+
+import { createHook } from 'node:async_hooks';
 import type { Socket } from 'node:net';
-import timers from 'node:timers';
+import { relative } from 'node:path';
 import type { Deadlines } from '../../runtime/clock.js';
 import { nextIteration, queueMicrotask } from '../../runtime/event-loop.js';
 import { isTestDouble } from '../../runtime/test-doubles.js';
@@ -17,20 +15,13 @@ import {
   elapsedNow,
   startTimer,
 } from '../../runtime/true-timers.js';
-import { ReplacedMethod } from '../replaced-method.js';
+import { Account } from './account.js';
+import { AdoptedTimers } from './adopted-timers.js';
 import { Dates, type Realm } from './dates.js';
-import { OutsideWork } from './outside-work.js';
-import { isRunnerReading, runnerTimerKind, waitsForVitest } from './runner-timers.js';
-import { type Pending, TimerQueue } from './timer-queue.js';
-
-/** Node's object. */
-interface Timeout extends NodeJS.Timeout {
-  _idleTimeout: number;
-  _onTimeout: (...args: unknown[]) => void;
-  readonly _timerArgs: readonly unknown[] | undefined;
-  readonly _repeat: number | null;
-  readonly _destroyed: boolean;
-}
+import { DOUBT_MS } from './exchange.js';
+import { OutsideWork, type WorkingRealm } from './outside-work.js';
+import { timerKind, waitsForVitest } from './runner-timers.js';
+import type { Timeout } from './timer-queue.js';
 
 /** A recurring task of a server, which a long jump need not run at each period. */
 export interface Routine {
@@ -46,18 +37,15 @@ interface SkipOptions {
   haveTestsEnded(): boolean;
   /** The sockets that are connected already. */
   readonly open: readonly Socket[];
+  /** The path of the running test file, unless that is the program itself. */
+  file(): string | undefined;
   tell(text: string): void;
 }
 
-/** Node's longest delay. A timer with it only keeps the process alive. */
-const NEVER_MS = 2 ** 31 - 1;
 /** A message between two ends in this thread arrives within this many iterations of the event loop. */
 const QUIET_ITERATIONS = 3;
 /** Node counts whole milliseconds, so it runs timers that are this close in a row. */
 const TOGETHER_MS = 0.9;
-/** A real timer is late, so four waits in a row end after one that is four times as long. Tests rely on that. As a share of the wait. */
-const LATENESS = 0.01;
-const MAX_LATE_MS = 2;
 /** How often to look whether other work has ended. */
 const POLL_MS = 2;
 /** A server that works for longer, as in an endless script, needs time to pass. */
@@ -70,16 +58,19 @@ const EXACT_MS = 600_000;
 /** For one test. Then it is taken to hang. */
 const MAX_JUMPS = 100_000;
 /** Without one of these, the process may be about to exit, and must not reach a timer that it would not wait for. */
-const KEEPS_ALIVE = /^(Timeout|TCP)/;
+const KEEPS_ALIVE = /^(Timeout|TCP|UDP|Process|MessagePort)/;
+const LONG_LIST = 100;
+const BEFORE_LIMIT = 'a test that had no timer within its time limit';
 
-const { clearTimeout, setTimeout } = timers;
+/** The module itself, which fakes change. The engine's imports are copies. */
+const timers = process.getBuiltinModule('node:timers');
+const { setTimeout } = timers;
 
 export class SkippingTime {
   readonly routines = new Set<Routine>();
   private readonly realm: Realm;
   private readonly options: SkipOptions;
-  private readonly queue = new TimerQueue();
-  private readonly restarts = new WeakMap<object, () => void>();
+  private readonly timers: AdoptedTimers;
   private readonly hook = createHook({
     init: (id, type, _, resource) => this.noteResource(id, type, resource),
     before: (id) => this.noteCallback(id),
@@ -87,7 +78,6 @@ export class SkippingTime {
   });
   private readonly outside: OutsideWork;
   private readonly dates: Dates;
-  private readonly refresh: ReplacedMethod;
   private readonly originMs = Date.now() - elapsedNow();
   private aheadMs = 0;
   /** The real time since which a server works; null if none does. */
@@ -101,19 +91,23 @@ export class SkippingTime {
   private expectedCallbacks = 0;
   private quiet = 0;
   private readonly tests = new Set<number>();
-  private limits: Timeout[] = [];
+  private account = new Account();
+  private file: string | undefined;
+  /** What has prevented the last jump, and the real time at which that was first and last seen. */
+  private obstacle:
+    | { readonly cause: string; readonly sinceMs: number; seenMs: number }
+    | undefined;
   private jumps = 0;
   private lastTimerMs = elapsedNow();
   /** Cancels the next step of the loop in `step`; null while that runs in each iteration. */
   private cancelStep: (() => void) | null = () => {};
   private isClosed = false;
 
-  constructor(realm: Realm, options: SkipOptions) {
-    const sample = setTimeout(() => {}, NEVER_MS);
-    clearTimeout(sample);
+  constructor(realm: Realm & WorkingRealm, options: SkipOptions) {
     this.realm = realm;
     this.options = options;
     this.outside = new OutsideWork(options.open, realm);
+    this.timers = new AdoptedTimers(this);
     // The test may be about to wait in a loop for the time to pass.
     const read =
       <T>(value: () => T) =>
@@ -125,18 +119,8 @@ export class SkippingTime {
       realm,
       read(() => Math.floor(this.dateMs())),
       read(() => this.aheadMs),
-      () => options.haveTestsEnded() && isRunnerReading(),
+      options.haveTestsEnded,
     );
-    this.refresh = new ReplacedMethod(
-      Object.getPrototypeOf(sample),
-      'refresh',
-      (timer, args, original) => {
-        Reflect.apply(original, timer, args);
-        this.restarts.get(timer as object)?.();
-        return timer;
-      },
-    );
-    this.refresh.install();
     this.hook.enable();
   }
 
@@ -146,10 +130,19 @@ export class SkippingTime {
     this.isClosed = true;
     this.hook.disable();
     this.cancelStep?.();
-    for (const part of [this.refresh, this.dates]) part.restore();
+    this.dates.restore();
     this.outside.close();
-    for (const { atMs, run, timer } of this.queue.takeUntil(Number.POSITIVE_INFINITY))
-      startTimer(run, Math.max(1, atMs - this.elapsedMs()), timer?.hasRef() ?? false);
+    this.timers.close();
+    this.endFile();
+  }
+
+  /** Says what was done since the last call. */
+  endFile(): void {
+    const line = this.account.line(
+      relative('', this.file ?? process.argv[1] ?? '') || 'this process',
+    );
+    this.account = new Account();
+    if (line !== undefined) this.options.tell(line);
   }
 
   /** Whether this is the `Date.now` that shows this time. */
@@ -181,7 +174,7 @@ export class SkippingTime {
     this.uncheckedMs += lostMs;
     if (this.uncheckedMs >= 1) {
       this.uncheckedMs = 0;
-      this.isOutsideBusy = this.outside.isUnderWay(process.getActiveResourcesInfo());
+      this.isOutsideBusy = this.outside.underWay() !== undefined;
     }
     // A child or another service does not stand still, and its work must not seem to take less time than it has.
     if (!this.isOutsideBusy) this.aheadMs -= lostMs;
@@ -200,54 +193,31 @@ export class SkippingTime {
     if (type === 'Test') this.tests.add(id);
     if (type !== 'Timeout') return this.outside.began(id, type, resource);
     const timer = resource as Timeout;
-    // Node announces a timer again when it is refreshed after it has run.
     const [mark] = timer._timerArgs ?? [];
-    if (timer._idleTimeout === NEVER_MS || mark === BACKGROUND_TIMER) return;
+    if (mark === BACKGROUND_TIMER || !this.timers.announced(timer)) return;
     const isPaused = this.pausedAtMs !== null;
     this.pausedAtMs ??= elapsedNow();
-    const kind = mark === AWAITED_TIMER ? undefined : runnerTimerKind(timer._idleTimeout);
+    const kind = mark === AWAITED_TIMER ? 'wait' : timerKind(timer);
     if (!isPaused) this.resume();
-    if (kind === undefined) return this.adopt(timer);
-    if (kind !== 'limit') return;
-    this.limits = [...this.limits.filter(({ _destroyed }) => !_destroyed), timer];
-    this.jumps = 0;
+    if (kind === 'limit') this.beginTest();
+    if (kind !== 'plumbing')
+      this.timers.adopt(timer, kind === 'limit' ? this.timers.limits : this.timers.waits);
   }
 
   private noteCallback(id: number): void {
     this.callbacks++;
-    this.outside.calledBack(id);
-    if (this.tests.delete(id)) this.jumps = 0;
+    this.outside.ended(id);
+    if (this.tests.delete(id)) this.beginTest();
   }
 
-  private adopt(timer: Timeout): void {
-    const delayMs = Math.trunc(timer._idleTimeout);
-    const scope = new AsyncResource('valkey-ts');
-    let pending: Pending | undefined;
-    const run = (): void => {
-      const { _onTimeout: task, _timerArgs: args } = timer;
-      if (timer._destroyed) return;
-      if (timer._repeat) restart();
-      else {
-        // Unlike a cleared timer, one that has run can be refreshed.
-        clearTimeout(timer);
-        Object.assign(timer, {
-          _idleTimeout: this.isClosed ? delayMs : NEVER_MS,
-          _onTimeout: task,
-          _timerArgs: args,
-        });
-      }
-      scope.runInAsyncScope(task, timer, ...(args ?? []));
-    };
-    const restart = (): void => {
-      if (pending !== undefined) pending.timer = null;
-      if (this.isClosed) return void startTimer(run, delayMs, timer.hasRef());
-      const lateMs = Math.min(MAX_LATE_MS, delayMs * LATENESS);
-      pending = this.queue.add(this.elapsedMs() + delayMs, lateMs, timer, run);
-      this.wake();
-    };
-    timer._idleTimeout = NEVER_MS;
-    this.restarts.set(timer, restart);
-    restart();
+  /** A test, a hook or a poll begins. */
+  private beginTest(): void {
+    const file = this.options.file();
+    if (file !== (this.file ?? file)) this.endFile();
+    this.file = file;
+    this.account.hasTests = true;
+    this.obstacle = undefined;
+    this.jumps = 0;
   }
 
   /** Runs what is due, or else jumps once the thread is quiet. This loop keeps the process alive only for a few iterations. */
@@ -256,7 +226,12 @@ export class SkippingTime {
     this.quiet = this.callbacks <= this.expectedCallbacks ? this.quiet + 1 : 0;
     if (this.runDue()) this.quiet = -1;
     if (this.quiet < QUIET_ITERATIONS || this.jump()) return this.stepSoon();
-    const dueMs = Math.min(this.queue.firstMs, ...this.routines.values().map(({ atMs }) => atMs));
+    const { limits, waits } = this.timers;
+    const dueMs = Math.min(
+      waits.firstMs,
+      limits.firstMs,
+      ...this.routines.values().map(({ atMs }) => atMs),
+    );
     if (dueMs === Number.POSITIVE_INFINITY) this.cancelStep = () => {};
     else
       this.cancelStep = startTimer(
@@ -277,7 +252,7 @@ export class SkippingTime {
     const routines = [...this.routines].filter(({ atMs }) => atMs <= nowMs);
     for (const routine of routines)
       nextIteration(() => this.routines.has(routine) && routine.run());
-    const due = this.queue.takeUntil(nowMs);
+    const due = this.timers.takeUntil(nowMs);
     for (const pending of due) nextIteration(() => pending.timer && pending.run());
     if (due.length > 0) this.lastTimerMs = nowMs;
     return routines.length + due.length > 0;
@@ -285,29 +260,50 @@ export class SkippingTime {
 
   /** @returns False if the time has to pass by itself. */
   private jump(): boolean {
-    if (this.jumps > MAX_JUMPS || !this.onlyWaits()) return false;
+    const { obstacle } = this;
+    this.obstacle = undefined;
+    if (obstacle !== undefined) this.account.waited(obstacle.cause, elapsedNow() - obstacle.seenMs);
+    if (!this.mayJump()) return false;
+    const { limits, waits } = this.timers;
     const nowMs = this.elapsedMs();
     const deadlines = [...new Set([...this.routines].flatMap(({ clock }) => [...clock.deadlines]))];
     const deadlineMs = Math.min(...deadlines.map((one) => one.nextMs())) - this.originMs;
-    const goalMs = Math.min(this.queue.firstMs, deadlineMs);
+    const goalMs = Math.min(waits.firstMs, deadlineMs);
     const hasPeers = this.routines.values().some(({ clock }) => clock.isShared);
+    const isExact = nowMs - this.lastTimerMs < EXACT_MS;
+    // A test that waits for nothing of ours gains nothing from the routines of a lone server.
+    const awaitsPeers = isExact && hasPeers;
+    if (!Number.isFinite(goalMs) && !awaitsPeers) return false;
+    const cause =
+      this.jumps > MAX_JUMPS
+        ? 'a test that may hang'
+        : (this.outside.underWay() ??
+          (goalMs > limits.firstMs && !awaitsPeers ? BEFORE_LIMIT : undefined));
+    if (cause !== undefined) {
+      const seenMs = elapsedNow();
+      const sinceMs = obstacle?.cause === cause ? obstacle.sinceMs : seenMs;
+      // The test may wait for an event that we cannot see. Only if none comes does a timer beyond its limit lead there.
+      if (cause !== BEFORE_LIMIT || seenMs - sinceMs < DOUBT_MS || !waits.findAwaited()) {
+        this.obstacle = { cause, sinceMs, seenMs };
+        return false;
+      }
+    }
     const steps = hasPeers ? ROUTINE_STEPS.withPeers : ROUTINE_STEPS.alone;
     const stepMs = Math.max(
       ROUTINE_STEP_MS,
       Number.isFinite(goalMs) ? (goalMs - this.lastTimerMs) / steps : 0,
     );
-    const isExact = nowMs - this.lastTimerMs < EXACT_MS;
     const stops = this.routines
       .values()
       .map(({ atMs, clock }) =>
         isExact && clock.isShared ? atMs : Math.max(atMs, nowMs + stepMs),
       );
-    const toMs = Math.min(goalMs, ...stops);
-    // A test that waits for nothing of ours gains nothing from the routines of a lone server.
-    if (!Number.isFinite(goalMs) && !(isExact && hasPeers)) return false;
-    const isTimer = toMs === this.queue.firstMs;
-    const endMs = isTimer ? this.queue.lastUntil(toMs + TOGETHER_MS) : toMs;
-    this.aheadMs += Math.max(0, endMs - nowMs);
+    const toMs = Math.min(goalMs, limits.firstMs, ...(cause === BEFORE_LIMIT ? [] : stops));
+    const isTimer = toMs === waits.firstMs;
+    const endMs = isTimer ? Math.min(waits.lastUntil(toMs + TOGETHER_MS), limits.firstMs) : toMs;
+    const skippedMs = Math.max(0, endMs - nowMs);
+    this.aheadMs += skippedMs;
+    this.account.skippedMs += skippedMs;
     if (isTimer && ++this.jumps > MAX_JUMPS)
       this.options.tell(
         `time has jumped ${MAX_JUMPS} times in one test, which may hang. It passes in real time until the next test`,
@@ -317,15 +313,20 @@ export class SkippingTime {
     return true;
   }
 
-  private onlyWaits(): boolean {
+  /** Whether the running test wants jumps, and the process would live to see a later time. */
+  private mayJump(): boolean {
     const { dates, options, realm } = this;
+    const { limits, waits } = this.timers;
     const hasFakes =
       [realm.setTimeout, timers.setTimeout].some(isTestDouble) || timers.setTimeout !== setTimeout;
     if (!dates.areInForce || hasFakes || !options.mayJump()) return false;
+    if ('__vitest_worker__' in realm)
+      return !waitsForVitest(realm, Number.isFinite(limits.firstMs));
+    if (waits.isAwaited || limits.isAwaited) return true;
+    // This list has an entry for each timer, so a search spares the next calls.
     const listed = process.getActiveResourcesInfo();
-    const hasLimit = this.limits.some(({ _destroyed }) => !_destroyed);
-    if (!hasLimit && !listed.some((name) => KEEPS_ALIVE.test(name))) return false;
-    return !this.outside.isUnderWay(listed) && !waitsForVitest(realm, hasLimit);
+    if (listed.length > LONG_LIST) waits.findAwaited();
+    return listed.some((name) => KEEPS_ALIVE.test(name));
   }
 }
 
@@ -334,6 +335,6 @@ let running: SkippingTime | undefined;
 
 export function startSkipping(realm: object, options: SkipOptions): SkippingTime {
   running?.close();
-  running = new SkippingTime(realm as Realm, options);
+  running = new SkippingTime(realm as Realm & WorkingRealm, options);
   return running;
 }

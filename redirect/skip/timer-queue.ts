@@ -1,21 +1,34 @@
 /** The pending timers of the clock `skip`, as a binary heap. Those of one time keep the order in which they were set. */
 
+/** Node's object. */
+export interface Timeout extends NodeJS.Timeout {
+  _idleTimeout: number;
+  /** Null until Node has scheduled it. */
+  readonly _idleStart: number | null;
+  _onTimeout: (...args: unknown[]) => void;
+  readonly _timerArgs: readonly unknown[] | undefined;
+  readonly _repeat: number | null;
+  readonly _destroyed: boolean;
+}
+
 export interface Pending {
   readonly atMs: number;
   /** How far a jump to it goes beyond that time. */
   readonly lateMs: number;
   readonly order: number;
   /** Null once it has been set anew. */
-  timer: (NodeJS.Timeout & { readonly _destroyed: boolean }) | null;
+  timer: Timeout | null;
   run(): void;
 }
 
 const isLive = ({ timer }: Pending): boolean => timer?._destroyed === false;
-const compare = (a: Pending, b: Pending): number => a.atMs - b.atMs || a.order - b.order;
+const isAwaited = (one: Pending): boolean => isLive(one) && one.timer?.hasRef() === true;
+export const inOrder = (a: Pending, b: Pending): number => a.atMs - b.atMs || a.order - b.order;
 
 export class TimerQueue {
   private heap: Pending[] = [];
-  private count = 0;
+  /** The latest timer that kept the process alive at the last search. */
+  private lastAwaited: Pending | undefined;
   /** Nothing tells of a cleared timer, so those are removed when the heap has this size. */
   private maxSize = 0;
 
@@ -25,15 +38,32 @@ export class TimerQueue {
     return this.heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  add(atMs: number, lateMs: number, timer: Pending['timer'], run: () => void): Pending {
+  /** Whether a timer is known to keep the process alive. This takes constant time. */
+  get isAwaited(): boolean {
+    const { heap, lastAwaited } = this;
+    return [heap[0], lastAwaited].some((one) => one !== undefined && isAwaited(one));
+  }
+
+  /** Whether any timer keeps the process alive. It remembers the last one for `isAwaited`. */
+  findAwaited(): boolean {
+    if (this.isAwaited) return true;
+    this.lastAwaited = this.heap
+      .filter(isAwaited)
+      .reduce<Pending | undefined>(
+        (last, one) => (last && last.atMs > one.atMs ? last : one),
+        undefined,
+      );
+    return this.lastAwaited !== undefined;
+  }
+
+  add(pending: Pending): Pending {
     if (this.heap.length >= this.maxSize) {
-      this.heap = this.heap.filter(isLive).sort(compare);
+      this.heap = this.heap.filter(isLive).sort(inOrder);
       this.maxSize = 2 * this.heap.length + 100;
     }
     const { heap } = this;
-    const pending = { atMs, lateMs, order: this.count++, timer, run };
     let at = heap.length;
-    for (; at > 0 && compare(pending, heap[(at - 1) >> 1] as Pending) < 0; at = (at - 1) >> 1)
+    for (; at > 0 && inOrder(pending, heap[(at - 1) >> 1] as Pending) < 0; at = (at - 1) >> 1)
       heap[at] = heap[(at - 1) >> 1] as Pending;
     heap[at] = pending;
     return pending;
@@ -60,14 +90,15 @@ export class TimerQueue {
   private take(): Pending {
     const { heap } = this;
     const [first, last] = [heap[0], heap.pop()] as [Pending, Pending];
+    if (first === this.lastAwaited) this.lastAwaited = undefined;
     let at = 0;
     for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
       if (
         child + 1 < heap.length &&
-        compare(heap[child + 1] as Pending, heap[child] as Pending) < 0
+        inOrder(heap[child + 1] as Pending, heap[child] as Pending) < 0
       )
         child++;
-      if (compare(last, heap[child] as Pending) < 0) break;
+      if (inOrder(last, heap[child] as Pending) < 0) break;
       heap[at] = heap[child] as Pending;
     }
     if (heap.length > 0) heap[at] = last;

@@ -3,10 +3,12 @@
  *
  * This is the only file that knows the handle behind a socket. In runtimes without such handles, the streams are used.
  */
+
 import { fstatSync, readdirSync, readSync, writeSync, writevSync } from 'node:fs';
 import net from 'node:net';
 import type { Worker } from 'node:worker_threads';
 import { orElse } from '../../runtime/probes.js';
+import { socketAccess } from '../../runtime/socket-access.js';
 
 /** Below every system's limit for one `writev`. */
 const MAX_PARTS = 512;
@@ -107,13 +109,13 @@ export function writePartsAtOnce(
 function mayWrite(socket: net.Socket, descriptor: number): boolean {
   const { _handle: handle } = socket as unknown as WithHandle;
   // After the handle is closed, another file may have the same descriptor.
-  return handle !== null && descriptor >= 0 && socket.writableLength === 0;
+  return handle !== null && descriptor >= 0 && socket.writableLength === 0 && socketAccess.isDirect;
 }
 
 /** Reads what has arrived into `bytes`, and returns how much that is. The socket must not have TLS. */
 export function readAtOnce(socket: net.Socket, bytes: Uint8Array): number {
   const descriptor = descriptorOf(socket);
-  if (descriptor < 0 || socket.readableLength > 0) return 0;
+  if (descriptor < 0 || socket.readableLength > 0 || !socketAccess.isDirect) return 0;
   try {
     return readSync(descriptor, bytes, 0, bytes.length, null) || 0;
   } catch {

@@ -1,4 +1,5 @@
 /** Guards this thread and its descendants. Each entry point for tests loads it, before the library. */
+import { prepareDate } from './early-date.js';
 import { requireOnce } from './main-realm.js';
 
 type PreloadModule = typeof import('../../redirect/preload.js');
@@ -19,3 +20,8 @@ if (process.env.VALKEY_TS_REPORT) {
   const reporter = () => (library()['testkit/test-reports.ts'] as ReportsModule).reporter;
   preload.followTests().addRealm(globalThis, reporter);
 }
+
+prepareDate();
+
+/** jest names the test file only after its `setupFiles`, so each later entry point calls this again. */
+export { prepareDate };

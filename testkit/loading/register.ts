@@ -273,7 +273,13 @@ if (!(REGISTERED in globalThis)) {
   Object.defineProperty(globalThis, REGISTERED, { value: true, configurable: true });
 }
 
-export const mochaHooks = { ...ofPreload, afterAll: afterTests };
+export const mochaHooks = {
+  beforeAll(this: object): void {
+    ofPreload.beforeAll.call(this);
+    if (isLibraryLoaded()) loaded().followMochaFiles(this);
+  },
+  afterAll: afterTests,
+};
 
 export function getServer(): ValkeyServer {
   return loaded().presetServer();

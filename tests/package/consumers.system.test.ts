@@ -7,7 +7,7 @@ import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.j
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 import { checkBoundaries, checkReports } from '../helpers/runners.js';
-import { checkSkipping } from '../helpers/skipping.js';
+import { checkSetups, checkSkipping, checkVerdicts } from '../helpers/skipping.js';
 
 const EXAMPLES = join(ROOT, 'docs/examples');
 /** Projects whose tests run with the installed package. */
@@ -176,8 +176,16 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     await t.test(`reports of ${kind} with ${setup}`, (t) => checkReports(t, runner, setup));
   }
 
-  for (const kind of ['jest', 'mocha', 'node', 'vitest'] as const)
-    await t.test(`the clock skip under ${kind}`, (t) => checkSkipping(t, path, kind));
+  await t.test('the clock skip', async (t) => {
+    // The planted bugs mostly wait.
+    t.jobs = 4;
+    for (const kind of ['jest', 'mocha', 'node', 'vitest'] as const)
+      t.test(kind, async (t) => {
+        await checkSkipping(t, path, kind);
+        await checkVerdicts(t, kind, path);
+        await checkSetups(t, path, kind);
+      });
+  });
 
   await t.test('a block that jest retries keeps what its beforeAll has written', async () => {
     cpSync(join(CONSUMERS, 'jest-retry'), join(path, 'jest-retry'), { recursive: true });

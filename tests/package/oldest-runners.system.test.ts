@@ -1,9 +1,11 @@
 /** The oldest supported test runners. Naming this file with `--long` runs one or two projects for each. */
+
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, ROOT, run } from '../helpers/packed.js';
+import { checkVerdicts } from '../helpers/skipping.js';
 
 const CONSUMERS = join(ROOT, 'tests/fixtures/consumers');
 const tarball = pack(t);
@@ -23,6 +25,7 @@ for (const [name, pools] of Object.entries(OLDEST_VITEST)) {
     for (const pool of IS_FULL_RUN ? pools : pools.slice(0, 1)) {
       t.match(run(project, 'npm', 'run', 'vitest', '--', `--pool=${pool}`), /2 passed/, pool);
     }
+    await t.test('the clock skip', FULL_RUN_ONLY, (t) => checkVerdicts(t, 'vitest', path));
     await t.test('--isolate', FULL_RUN_ONLY, async () => {
       cpSync(join(CONSUMERS, 'isolate'), join(path, 'isolate'), { recursive: true });
       run(join(path, 'isolate'), 'node', 'run.js', 'vitest', 'vitest-threads');

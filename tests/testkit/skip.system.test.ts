@@ -67,38 +67,9 @@ for (const seed of simulationSeeds(3, 6, 40)) {
     for (const result of await Promise.all(
       [{}, SKIP].map((env) => run([...PRESET, 'main.mjs', input], env)),
     ))
-      t.strictSame(result, { code: 0, stdout, stderr: '' });
+      t.matchStrict(result, { code: 0, stdout, stderr: /^(valkey-ts: main.mjs: skipped .*\n)?$/ });
   });
 }
-
-t.test('no timer is reached while other work is under way', async (t) => {
-  const port = await slowService(t);
-  await passes(
-    t,
-    `import crypto from 'node:crypto'; import dns from 'node:dns/promises'; import fs from 'node:fs/promises'; import http from 'node:http';
-    import zlib from 'node:zlib'; import { promisify } from 'node:util'; import { Worker } from 'node:worker_threads';
-    const large = crypto.randomBytes(2e7);
-    const works = {
-      file: () => fs.writeFile('large', large),
-      lookup: () => dns.lookup('localhost'),
-      scrypt: () => promisify(crypto.scrypt)('a', 'b', 8),
-      digest: () => crypto.subtle.digest('SHA-512', large),
-      gzip: () => promisify(zlib.gzip)(large.subarray(0, 3e6)),
-      import: () => import('./late.mjs'),
-      webAssembly: () => WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)),
-      worker: () => once(new Worker('setTimeout(() => {}, 100)', { eval: true }), 'exit'),
-      http: async () => once((await once(http.get('http://127.0.0.1:${port}/200'), 'response'))[0].resume(), 'end'),
-      fetch: async () => (await fetch('http://127.0.0.1:${port}/200')).text(),
-    };
-    for (const [name, work] of Object.entries(works)) {
-      const limit = sleep(HOUR, 'the timer');
-      assert.equal(await Promise.race([work().then(() => name), limit]), name);
-      // The connections that stay open are idle.
-      await limit;
-    }`,
-    { files: { 'late.mjs': '' } },
-  );
-});
 
 t.test('timers keep their order and their hold on the process, and a busy loop ends', (t) =>
   passes(
