@@ -29,6 +29,10 @@ export function presetServer(): ValkeyServer {
   return server;
 }
 
+export function hasServers(): boolean {
+  return serversInUse.suites.length + serversInUse.implicitServers.length > 0;
+}
+
 export { followMochaFiles, prepareClock } from './skipping.js';
 
 export function releaseProcess(): void {

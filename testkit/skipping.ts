@@ -6,7 +6,7 @@ import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
 import { type MochaContext, onMochaFile } from '../redirect/runners/mocha.js';
-import { vitestWorker } from '../redirect/runners/vitest.js';
+import { atWorkerEnd, vitestWorker } from '../redirect/runners/vitest.js';
 import { ServerTime } from '../redirect/skip/server-time.js';
 import { startSkipping } from '../redirect/skip/skipping-time.js';
 import { runningFile } from './loading/early-date.js';
@@ -80,12 +80,13 @@ export function prepareClock<T>(clock: T): T | 'timers' {
     haveTestsEnded: () => addressGuard.haveTestsEnded,
     open: addressGuard.openClients(),
     file: () => mochaFile ?? runningFile(),
+    isLauncher: () => addressGuard.activePreset?.isLauncher() ?? false,
     tell,
   });
   skipping.newClock = () => new ServerTime(time);
   testFile.atEnd(() => time.close());
-  // vitest kills its workers.
-  vitestWorker()?.onCleanup?.(() => time.endFile());
+  const worker = vitestWorker();
+  if (worker !== undefined) atWorkerEnd(worker, () => time.endFile());
   if (IS_MAIN_REALM) process.once('exit', () => time.endFile());
   return clock;
 }

@@ -51,6 +51,19 @@ export function vitestWorker(realm: object = globalThis): VitestWorker | undefin
   return Reflect.get(realm, VITEST_WORKER);
 }
 
+/** Calls back after the tests of a worker. vitest kills it then, so there is no `exit`. */
+export function atWorkerEnd(worker: VitestWorker, task: () => void): void {
+  if (worker.onCleanup) worker.onCleanup(task);
+  else
+    Object.defineProperty(worker, 'environmentTeardownRun', {
+      configurable: true,
+      set(value) {
+        Object.defineProperty(worker, 'environmentTeardownRun', { value, writable: true });
+        task();
+      },
+    });
+}
+
 const hasEnded = ({ result }: Task): boolean =>
   result?.duration !== undefined || result?.state === 'skip';
 

@@ -8,7 +8,7 @@ const MAX_KEPT_CAUSES = 100;
 
 export class Account {
   skippedMs = 0;
-  /** A process that has seen no test, such as npm's, has a line only if the clock has mattered. */
+  /** A process that has seen no test has a line only if the clock has mattered. */
   hasTests = false;
   private readonly waitedMs = new Map<string, number>();
 

@@ -39,6 +39,8 @@ interface SkipOptions {
   readonly open: readonly Socket[];
   /** The path of the running test file, unless that is the program itself. */
   file(): string | undefined;
+  /** Whether this process only starts the tests, as npm does. */
+  isLauncher(): boolean;
   tell(text: string): void;
 }
 
@@ -141,8 +143,9 @@ export class SkippingTime {
     const line = this.account.line(
       relative('', this.file ?? process.argv[1] ?? '') || 'this process',
     );
+    const isWanted = this.account.hasTests || !this.options.isLauncher();
     this.account = new Account();
-    if (line !== undefined) this.options.tell(line);
+    if (line !== undefined && isWanted) this.options.tell(line);
   }
 
   /** Whether this is the `Date.now` that shows this time. */

@@ -63,6 +63,8 @@ class EnvironmentPreset implements Preset {
   /** All logins that the variables have had, as JSON, and the address at which each is required. */
   private readonly logins = new Map<string, { readonly login: UrlLogin; readonly key?: string }>();
   private hasConnected = false;
+  /** Whether `start` has loaded the library for the clock `skip` alone. */
+  private hasOnlyClock = false;
   /** The environment and the routes at the last `update`. */
   private envText = '';
   private routes: Routes | null = null;
@@ -84,15 +86,18 @@ class EnvironmentPreset implements Preset {
       process.env.VALKEY_TS_CLOCK,
       ...(file?.servers ?? []).map(({ options }) => options.clock),
     ];
-    if (clocks.includes('skip')) loaded().prepareClock(undefined);
+    this.hasOnlyClock = clocks.includes('skip');
+    if (this.hasOnlyClock) loaded().prepareClock(undefined);
     if (process.versions.bun && file?.listen !== false && !outside.routes)
       this.rejectOtherServers();
     if (file === null) return;
     this.pointUsualVariables(file);
     // Only the engine finds a mistake in these options, and a child process must learn the ports of a cluster.
     for (const [i, { isCluster, options, sentinel }] of file.servers.entries()) {
-      if (isCluster || sentinel || options.config || options.data || options.users)
+      if (isCluster || sentinel || options.config || options.data || options.users) {
+        this.hasOnlyClock = false;
         loaded().startDescribed(i);
+      }
     }
   }
 
@@ -238,7 +243,10 @@ class EnvironmentPreset implements Preset {
 
   isLauncher(): boolean {
     const isForAll = process.env.NODE_OPTIONS?.includes('valkey-ts/register') === true;
-    return isForAll && !isLibraryLoaded() && workerId(process.env) === '';
+    const isUnused = this.hasOnlyClock
+      ? !this.hasConnected && !loaded().hasServers()
+      : !isLibraryLoaded();
+    return isForAll && isUnused && workerId(process.env) === '';
   }
 }
 

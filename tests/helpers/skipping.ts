@@ -175,11 +175,16 @@ export async function checkSetups(
     'package.json': {},
     'vitest.config.mjs': VITEST_CONFIG,
   };
-  const { run } = project(t, files, join(installed, `setups-${kind}`));
+  const { run, write } = project(t, files, join(installed, `setups-${kind}`));
   const { code, stderr, stdout } = await run(command.split(' '));
   t.matchStrict({ code, output: stdout + stderr }, { code: 0, output: /skipped [23]\.\d s/ });
-  if (kind === 'mocha' || kind === 'node') return;
   const env = { NODE_OPTIONS: '--require valkey-ts/register', VALKEY_TS_CLOCK: 'skip' };
+  if (kind === 'node') return;
+  if (kind === 'mocha') {
+    write(file, "it('waits', () => new Promise((done) => setTimeout(done, 3000))).timeout(9000);");
+    const { stderr } = await run(['npx', 'mocha', file], env);
+    return void t.matchStrict(stderr, /^valkey-ts: \S+: skipped [23]\.\d s\n$/);
+  }
   t.matchStrict(await run(command.split(' '), env), {
     code: 1,
     stderr: /must load the preset themselves/,
