@@ -18,10 +18,17 @@ const MAX_LATE_MS = 2;
 
 const { clearTimeout, setTimeout } = timers;
 
+/** A property is much cheaper than a WeakMap, and some clients set a timer for each command. */
+const ADOPTION = Symbol('valkey-ts');
+
 interface Adoption {
+  readonly delayMs: number;
+  readonly queue: TimerQueue;
+  readonly scope: AsyncResource;
   pending: Pending | undefined;
-  restart(): void;
 }
+
+type AdoptedTimer = Timeout & { [ADOPTION]?: Adoption | undefined };
 
 interface TimerOwner {
   elapsedMs(): number;
@@ -33,11 +40,11 @@ export class AdoptedTimers {
   readonly waits = new TimerQueue();
   /** The time limits of a test runner. */
   readonly limits = new TimerQueue();
+  /** How often a timer has been set. */
+  count = 0;
   private readonly owner: TimerOwner;
-  private readonly adoptions = new WeakMap<object, Adoption>();
   private readonly refresh: ReplacedMethod;
   private readonly realRefresh: () => void;
-  private count = 0;
   private isClosed = false;
 
   constructor(owner: TimerOwner) {
@@ -50,7 +57,7 @@ export class AdoptedTimers {
       'refresh',
       (timer, args, original) => {
         Reflect.apply(original, timer, args);
-        this.adoptions.get(timer as object)?.restart();
+        this.restart(timer as Timeout);
         return timer;
       },
     );
@@ -61,8 +68,7 @@ export class AdoptedTimers {
   close(): void {
     this.isClosed = true;
     this.refresh.restore();
-    for (const { atMs, run, timer } of this.takeUntil(Number.POSITIVE_INFINITY))
-      startTimer(run, Math.max(1, atMs - this.owner.elapsedMs()), timer?.hasRef() ?? false);
+    for (const pending of this.takeUntil(Number.POSITIVE_INFINITY)) this.leaveToNode(pending);
   }
 
   /** Removes those that are due at this time, and returns them in order. */
@@ -77,47 +83,56 @@ export class AdoptedTimers {
    *
    * @returns Whether the timer is yet to be adopted.
    */
-  announced(timer: Timeout): boolean {
+  announced(timer: AdoptedTimer): boolean {
     if (timer._idleTimeout === ADOPTED_MS) return false;
-    const { pending } = this.adoptions.get(timer) ?? {};
-    if (pending !== undefined) pending.timer = null;
-    this.adoptions.delete(timer);
+    const { pending } = timer[ADOPTION] ?? {};
+    if (pending !== undefined) {
+      pending.timer = null;
+      timer[ADOPTION] = undefined;
+    }
     return timer._idleTimeout !== NEVER_MS;
   }
 
-  adopt(timer: Timeout, queue: TimerQueue): void {
+  adopt(timer: AdoptedTimer, queue: TimerQueue): void {
     const delayMs = Math.trunc(timer._idleTimeout);
-    const lateMs = Math.min(MAX_LATE_MS, delayMs * LATENESS);
-    const scope = new AsyncResource('valkey-ts');
-    const run = (): void => {
-      const { _onTimeout: task, _timerArgs: args } = timer;
-      if (timer._destroyed) return;
-      if (timer._repeat) adoption.restart();
-      else {
-        // Unlike a cleared timer, one that has run can be refreshed.
-        clearTimeout(timer);
-        Object.assign(timer, {
-          _idleTimeout: this.isClosed ? delayMs : ADOPTED_MS,
-          _onTimeout: task,
-          _timerArgs: args,
-        });
-      }
-      if (task) scope.runInAsyncScope(task, timer, ...(args ?? []));
-    };
-    const adoption: Adoption = {
-      pending: undefined,
-      restart: () => {
-        if (adoption.pending !== undefined) adoption.pending.timer = null;
-        if (this.isClosed) return void startTimer(run, delayMs, timer.hasRef());
-        const atMs = this.owner.elapsedMs() + delayMs;
-        adoption.pending = queue.add({ atMs, lateMs, order: this.count++, timer, run });
-        this.owner.wake();
-      },
-    };
+    timer[ADOPTION] = { delayMs, queue, scope: new AsyncResource('valkey-ts'), pending: undefined };
     timer._idleTimeout = ADOPTED_MS;
     // Node schedules a timer that it uses again before it announces it.
     if (timer._idleStart !== null) this.realRefresh.call(timer);
-    this.adoptions.set(timer, adoption);
-    adoption.restart();
+    this.restart(timer);
+  }
+
+  /** Runs a timer that is due, unless it has been cleared or set anew. */
+  run({ timer }: Pending): void {
+    if (timer === null || timer._destroyed) return;
+    const { delayMs, scope } = (timer as AdoptedTimer)[ADOPTION] as Adoption;
+    const { _onTimeout: task, _timerArgs: args } = timer;
+    if (timer._repeat) this.restart(timer);
+    else {
+      // Unlike a cleared timer, one that has run can be refreshed.
+      clearTimeout(timer);
+      timer._idleTimeout = this.isClosed ? delayMs : ADOPTED_MS;
+      timer._onTimeout = task;
+      timer._timerArgs = args;
+    }
+    if (task) scope.runInAsyncScope(task, timer, ...(args ?? []));
+  }
+
+  private restart(timer: AdoptedTimer): void {
+    const adoption = timer[ADOPTION];
+    if (adoption === undefined) return;
+    const { delayMs, pending, queue } = adoption;
+    if (pending !== undefined) pending.timer = null;
+    const atMs = this.owner.elapsedMs() + delayMs;
+    const lateMs = Math.min(MAX_LATE_MS, delayMs * LATENESS);
+    adoption.pending = { atMs, lateMs, order: this.count++, timer };
+    if (this.isClosed) return this.leaveToNode(adoption.pending);
+    queue.add(adoption.pending);
+    this.owner.wake();
+  }
+
+  private leaveToNode(pending: Pending): void {
+    const delayMs = Math.max(1, pending.atMs - this.owner.elapsedMs());
+    startTimer(() => this.run(pending), delayMs, pending.timer?.hasRef() ?? false);
   }
 }

@@ -1,6 +1,5 @@
 /** Tells whether this thread waits for anything but its timers. What is not known to be idle is work. */
 import { AsyncResource, asyncWrapProviders, createHook } from 'node:async_hooks';
-import { syncBuiltinESMExports } from 'node:module';
 import type { Socket } from 'node:net';
 import { isMainThread, MessagePort, parentPort } from 'node:worker_threads';
 import { loadFfi } from '../../runtime/ffi.js';
@@ -86,7 +85,6 @@ export class OutsideWork {
       this.counted(process.getBuiltinModule('node:worker_threads'), 'postMessageToThread'),
     ];
     for (const method of this.methods) method.install();
-    syncBuiltinESMExports();
   }
 
   close(): void {

@@ -13,8 +13,8 @@ const RUNNER =
 const PLUMBING_FILE =
   /[\\/]node_modules[\\/](jest-(runner|worker)|@jest[\\/](core|reporters)|birpc|tinypool)[\\/]/;
 const PLUMBING_FUNCTION = /^((safeS|s)endCall|call|updateTask)$/;
-/** These pause between two attempts of a poll, or of a test. */
-const PAUSE_FUNCTION = /^(poller|delay|check|waitNextTick)$/;
+/** These pause between two attempts of a poll. */
+const PAUSE_FUNCTION = /^(poller|check)$/;
 
 /** The sources of callbacks that no runner has set. A client may set a timer for each command. */
 const usersCallbacks = new Set<string>();
@@ -31,8 +31,10 @@ export function timerKind({
   _idleTimeout,
   _onTimeout,
   _repeat,
+  _timerArgs,
 }: Timeout): 'limit' | 'plumbing' | 'wait' {
-  if (_idleTimeout < MIN_LIMIT_MS) return 'wait';
+  // No runner passes arguments, as Node does for its promises and sockets.
+  if (_idleTimeout < MIN_LIMIT_MS || _timerArgs !== undefined) return 'wait';
   const source = Function.prototype.toString.call(_onTimeout);
   if (usersCallbacks.has(source)) return 'wait';
   const file = callers(FRAMES.toCaller)[0]?.scriptName ?? '';
@@ -47,6 +49,8 @@ export function timerKind({
   const names = frames.slice(0, end < 0 ? undefined : end).map(({ functionName }) => functionName);
   if (file.includes('vitest') && names.slice(0, 4).some((name) => PLUMBING_FUNCTION.test(name)))
     return 'plumbing';
+  // Only `node:test` ends a limit by resolving a promise directly.
+  if (source.includes('[native code]') && !file.startsWith('node:')) return 'wait';
   const isPause = _repeat !== null || PAUSE_FUNCTION.test(names.find((name) => name !== '') ?? '');
   return isPause ? 'wait' : 'limit';
 }

@@ -46,6 +46,8 @@ interface SkipOptions {
 
 /** A message between two ends in this thread arrives within this many iterations of the event loop. */
 const QUIET_ITERATIONS = 3;
+/** A thread that stays busy for longer is not watched in each iteration. */
+const MAX_BUSY_STEPS = 100;
 /** Node counts whole milliseconds, so it runs timers that are this close in a row. */
 const TOGETHER_MS = 0.9;
 /** How often to look whether other work has ended. */
@@ -92,6 +94,7 @@ export class SkippingTime {
   /** Their count if only `step` has run since the last step; and for how many steps in a row that was so. */
   private expectedCallbacks = 0;
   private quiet = 0;
+  private busySteps = 0;
   private readonly tests = new Set<number>();
   private account = new Account();
   private file: string | undefined;
@@ -100,6 +103,7 @@ export class SkippingTime {
     | { readonly cause: string; readonly sinceMs: number; seenMs: number }
     | undefined;
   private jumps = 0;
+  private timersAtJump = 0;
   private lastTimerMs = elapsedNow();
   /** Cancels the next step of the loop in `step`; null while that runs in each iteration. */
   private cancelStep: (() => void) | null = () => {};
@@ -227,7 +231,9 @@ export class SkippingTime {
   private readonly step = (): void => {
     if (this.isClosed) return;
     this.quiet = this.callbacks <= this.expectedCallbacks ? this.quiet + 1 : 0;
+    this.busySteps = this.quiet === 0 ? this.busySteps + 1 : 0;
     if (this.runDue()) this.quiet = -1;
+    else if (this.busySteps > MAX_BUSY_STEPS) return this.stepAfter(1);
     if (this.quiet < QUIET_ITERATIONS || this.jump()) return this.stepSoon();
     const { limits, waits } = this.timers;
     const dueMs = Math.min(
@@ -236,13 +242,14 @@ export class SkippingTime {
       ...this.routines.values().map(({ atMs }) => atMs),
     );
     if (dueMs === Number.POSITIVE_INFINITY) this.cancelStep = () => {};
-    else
-      this.cancelStep = startTimer(
-        () => this.wake(),
-        Math.max(1, Math.min(POLL_MS, dueMs - this.elapsedMs())),
-        false,
-      );
+    else this.stepAfter(Math.min(POLL_MS, dueMs - this.elapsedMs()));
   };
+
+  private stepAfter(ms: number): void {
+    // The next steps find out whether the thread is still busy.
+    this.busySteps = Math.max(0, this.busySteps - 2 * QUIET_ITERATIONS);
+    this.cancelStep = startTimer(() => this.wake(), Math.max(1, ms), false);
+  }
 
   private stepSoon(): void {
     this.expectedCallbacks = this.callbacks + 1;
@@ -256,7 +263,7 @@ export class SkippingTime {
     for (const routine of routines)
       nextIteration(() => this.routines.has(routine) && routine.run());
     const due = this.timers.takeUntil(nowMs);
-    for (const pending of due) nextIteration(() => pending.timer && pending.run());
+    for (const pending of due) nextIteration(() => this.timers.run(pending));
     if (due.length > 0) this.lastTimerMs = nowMs;
     return routines.length + due.length > 0;
   }
@@ -307,7 +314,10 @@ export class SkippingTime {
     const skippedMs = Math.max(0, endMs - nowMs);
     this.aheadMs += skippedMs;
     this.account.skippedMs += skippedMs;
-    if (isTimer && ++this.jumps > MAX_JUMPS)
+    // Only new timers can keep a test going for ever.
+    const hasNewTimers = this.timers.count > this.timersAtJump;
+    this.timersAtJump = this.timers.count;
+    if (isTimer && hasNewTimers && ++this.jumps > MAX_JUMPS)
       this.options.tell(
         `time has jumped ${MAX_JUMPS} times in one test, which may hang. It passes in real time until the next test`,
       );

@@ -6,7 +6,7 @@ export interface Timeout extends NodeJS.Timeout {
   /** Null until Node has scheduled it. */
   readonly _idleStart: number | null;
   _onTimeout: (...args: unknown[]) => void;
-  readonly _timerArgs: readonly unknown[] | undefined;
+  _timerArgs: readonly unknown[] | undefined;
   readonly _repeat: number | null;
   readonly _destroyed: boolean;
 }
@@ -18,7 +18,6 @@ export interface Pending {
   readonly order: number;
   /** Null once it has been set anew. */
   timer: Timeout | null;
-  run(): void;
 }
 
 const isLive = ({ timer }: Pending): boolean => timer?._destroyed === false;
@@ -56,7 +55,7 @@ export class TimerQueue {
     return this.lastAwaited !== undefined;
   }
 
-  add(pending: Pending): Pending {
+  add(pending: Pending): void {
     if (this.heap.length >= this.maxSize) {
       this.heap = this.heap.filter(isLive).sort(inOrder);
       this.maxSize = 2 * this.heap.length + 100;
@@ -66,7 +65,6 @@ export class TimerQueue {
     for (; at > 0 && inOrder(pending, heap[(at - 1) >> 1] as Pending) < 0; at = (at - 1) >> 1)
       heap[at] = heap[(at - 1) >> 1] as Pending;
     heap[at] = pending;
-    return pending;
   }
 
   /** Where a jump ends that reaches all timers due by `limitMs`. */
