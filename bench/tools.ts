@@ -130,6 +130,27 @@ const TASKS: readonly (readonly [name: string, sizes: readonly number[], task: T
       `--require=${PRESET}`,
     )({ VALKEY_TS_CLOCK: 'skip' }),
   ],
+  [
+    'skip, waits at once',
+    [2000, 20_000],
+    suiteOf(
+      `test('waits', () => Promise.all(Array.from({ length: size }, (_, i) => new Promise((done) => setTimeout(done, 1000 + 10 * i)).then(() => redis.incr('n')))));`,
+      `--require=${PRESET}`,
+    )({ VALKEY_TS_CLOCK: 'skip' }),
+  ],
+  [
+    'skip, HTTP requests at once',
+    [50, 500],
+    suiteOf(
+      `test('waits', async () => {
+        const server = process.getBuiltinModule('http').createServer(({ url }, response) => setTimeout(() => response.end(), 1000 + 10 * url.slice(1)));
+        await new Promise((done) => server.listen(0, done));
+        await Promise.all(Array.from({ length: size }, (_, i) => fetch('http://localhost:' + server.address().port + '/' + i)));
+        server.close();
+      });`,
+      `--require=${PRESET}`,
+    )({ VALKEY_TS_CLOCK: 'skip' }),
+  ],
 ];
 
 export async function tools({ rounds }: BenchOptions): Promise<void> {

@@ -16,6 +16,11 @@ interface Message {
 
 type Response = IncomingMessage & { readonly upgrade: boolean };
 
+/** The private field in which a socket keeps the callback of its option `onread`. Such a socket never calls `push`. */
+const ON_READ = Object.getOwnPropertySymbols(new Socket()).find(
+  ({ description }) => description === 'kBufferCb',
+) as symbol;
+
 export class Connections {
   private readonly exchanges = new WeakMap<Socket, Exchange>();
   /** The open TCP sockets, by their own port and the other's. */
@@ -24,6 +29,7 @@ export class Connections {
   private readonly atPaths = new Map<string, Server>();
   private readonly paths = new WeakMap<Exchange, string>();
   private readonly inUse = new Set<Exchange>();
+  private readonly withOnRead = new WeakSet<Socket>();
   private readonly endedFetches = new WeakSet<object>();
   /** Sessions of Postgres that have sent LISTEN. */
   private readonly listening = new Set<Exchange>();
@@ -129,7 +135,24 @@ export class Connections {
     const exchange = new Exchange(socket, isClient);
     this.exchanges.set(socket, exchange);
     socket.once('close', () => this.forget(exchange));
+    this.followOnRead(socket);
     return exchange;
+  }
+
+  private followOnRead(socket: WatchedSocket): void {
+    const onRead = Reflect.get(socket, ON_READ) as
+      | ((length: number, bytes: Uint8Array) => unknown)
+      | null;
+    if (!onRead || this.withOnRead.has(socket)) return;
+    this.withOnRead.add(socket);
+    Reflect.set(socket, ON_READ, (length: number, bytes: Uint8Array) => {
+      const exchange = this.find(socket);
+      if (exchange !== undefined) {
+        this.use(exchange);
+        this.read(exchange, Buffer.from(bytes.buffer, bytes.byteOffset, length));
+      }
+      return onRead.call(socket, length, bytes);
+    });
   }
 
   private forget(exchange: Exchange): void {
@@ -154,7 +177,10 @@ export class Connections {
     const exchange =
       this.exchanges.get(socket) ??
       (socket._parent ? this.exchanges.get(socket._parent) : undefined);
-    if (exchange !== undefined && socket._parent) exchange.socket = socket;
+    if (exchange !== undefined && socket._parent && exchange.socket !== socket) {
+      exchange.socket = socket;
+      this.followOnRead(socket);
+    }
     return exchange;
   }
 

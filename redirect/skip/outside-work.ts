@@ -112,7 +112,8 @@ export class OutsideWork {
 
   /** @returns What is under way, in words for the user; undefined if nothing is. */
   underWay(): string | undefined {
-    if (this.countRequests() > 0) return 'files, the network or the thread pool';
+    if (this.countRequests() > 0)
+      return this.connections.awaited() ?? 'file access or the thread pool';
     for (const name of this.promises.values()) return name;
     for (const [id, { name, untilMs }] of this.jobs) {
       if (elapsedNow() < untilMs) return name;

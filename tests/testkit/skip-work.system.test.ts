@@ -150,7 +150,12 @@ t.test('an answer of Postgres ends with ReadyForQuery', async (t) => {
     const ask = (bytes, end) => new Promise((done) => socket.on('data', (reply) => reply.includes(end) && done()).write(bytes));
     await pauseAfter(ask(sized('\\0\\x03\\0\\0user\\0a\\0\\0'), 'Z'));
     assert.ok((await pauseAfter(ask(Buffer.concat([query('a'), query('b')]), 'done'))) < 900);
-    await pauseAfter(ask(query('LISTEN a'), 'done'));`,
+    await pauseAfter(ask(query('LISTEN a'), 'done'));
+    await once(socket.destroy(), 'close');
+    const answered = Promise.withResolvers();
+    const onread = { buffer: new Uint8Array(100), callback: answered.resolve };
+    net.connect({ host: '127.0.0.1', port: ports.postgres, onread }).write(sized('\\0\\x03\\0\\0user\\0a\\0\\0'));
+    assert.ok((await pauseAfter(answered.promise)) < 900, 'a socket that reads into its own buffer');`,
     { postgres: await listen(t, postgres) },
   );
 });
