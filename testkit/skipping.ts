@@ -1,4 +1,6 @@
 /** Turns on the clock `skip` for this test file. Its code is loaded only then. */
+
+import { runInThisContext } from 'node:vm';
 import { testFile } from '../in-process/connection/test-file.js';
 import { tell } from '../in-process/report/failures.js';
 import { skipping } from '../in-process/start.js';
@@ -7,11 +9,12 @@ import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
 import { type MochaContext, onMochaFile } from '../redirect/runners/mocha.js';
 import { atWorkerEnd, vitestWorker } from '../redirect/runners/vitest.js';
+import { runningFile } from '../redirect/skip/early-date.js';
 import { ServerTime } from '../redirect/skip/server-time.js';
 import { startSkipping } from '../redirect/skip/skipping-time.js';
-import { runningFile } from './loading/early-date.js';
-import { IS_MAIN_REALM } from './loading/main-realm.js';
 import type { ProjectFile } from './project/project-file.js';
+
+const IS_MAIN_REALM = runInThisContext('globalThis') === globalThis;
 
 /** What the running suite says of jumps; undefined if none runs, or it names no clock. */
 export const suiteClock = { skips: (): boolean | undefined => undefined };
@@ -79,7 +82,7 @@ export function prepareClock<T>(clock: T): T | 'timers' {
     mayJump,
     haveTestsEnded: () => addressGuard.haveTestsEnded,
     open: addressGuard.openClients(),
-    file: () => mochaFile ?? runningFile(),
+    file: () => mochaFile ?? runningFile(globalThis),
     isLauncher: () => addressGuard.activePreset?.isLauncher() ?? false,
     tell,
   });

@@ -426,6 +426,8 @@ t.test('only these files keep state that lives as long as the process', async (t
     'redirect/runners/jest.ts',
     'redirect/runners/node-test.ts',
     'redirect/runners/vitest.ts',
+    'redirect/skip/date-class.ts',
+    'redirect/skip/runner-timers.ts',
     'redirect/skip/skipping-time.ts',
     'runtime/fatal-signals.ts',
     'runtime/heap.ts',
@@ -438,12 +440,14 @@ t.test('only these files keep state that lives as long as the process', async (t
     'testkit/loading/loader.ts',
     'testkit/loading/register.ts',
     'testkit/server-in-use.ts',
+    'testkit/skipping.ts',
     'testkit/test-reports.ts',
   ]);
 });
 
 const CLOCKS = [
   ...['bun-fakes', 'clock', 'timers-clock', 'true-timers'].map((name) => `runtime/${name}.ts`),
+  'redirect/skip/adopted-timers.ts',
   'redirect/skip/dates.ts',
   'redirect/skip/skipping-time.ts',
   'testkit/loading/file-end.ts',

@@ -1,4 +1,4 @@
-/** The stand-in for the class `Date`. Nothing can change what Node's own class gives for `new Date()`. */
+/** The stand-in for the class `Date`. Node's own class always constructs the real date. */
 
 interface DateStandIn {
   readonly real: DateConstructor;

@@ -3,10 +3,12 @@ import { getCallSites } from 'node:util';
 import type { Timeout } from './timer-queue.js';
 
 /** Enough to reach the code that has called `setTimeout`, and that which has called it. */
-const FRAMES = { toCaller: 11, toPurpose: 18 };
+const FRAMES = { toCaller: 11, toPurpose: 24 };
 /** A stack takes 20 µs, which the many short timers of a polling loop are spared. */
 const MIN_LIMIT_MS = 20;
 const NODE_TIMERS = /^node:(internal\/(async_hooks|timers)|timers)/;
+/** In these environments, a runner's `setTimeout` is that of the window. */
+const WINDOW = /[\\/]node_modules[\\/](jsdom|happy-dom)[\\/]/;
 const RUNNER =
   /^node:internal\/test_runner\/|[\\/]node_modules[\\/](jest-(circus|jasmine2)|@vitest[\\/]runner|vitest|mocha|ava|@tapjs)[\\/]/;
 /** These packages, and these functions of vitest, talk to other processes of the runner. */
@@ -37,14 +39,19 @@ export function timerKind({
   if (_idleTimeout < MIN_LIMIT_MS || _timerArgs !== undefined) return 'wait';
   const source = Function.prototype.toString.call(_onTimeout);
   if (usersCallbacks.has(source)) return 'wait';
-  const file = callers(FRAMES.toCaller)[0]?.scriptName ?? '';
+  const nearest = callers(FRAMES.toCaller)[0]?.scriptName ?? '';
+  const isOfWindow = WINDOW.test(nearest);
+  const frames =
+    isOfWindow || RUNNER.test(nearest)
+      ? callers(FRAMES.toPurpose).filter(({ scriptName }) => !WINDOW.test(scriptName))
+      : [];
+  const file = frames[0]?.scriptName ?? nearest;
   if (PLUMBING_FILE.test(file)) return 'plumbing';
   if (!RUNNER.test(file)) {
-    if (source.length >= MIN_SOURCE_LENGTH && usersCallbacks.size < MAX_CALLBACKS)
+    if (!isOfWindow && source.length >= MIN_SOURCE_LENGTH && usersCallbacks.size < MAX_CALLBACKS)
       usersCallbacks.add(source);
     return 'wait';
   }
-  const frames = callers(FRAMES.toPurpose);
   const end = frames.findIndex(({ scriptName }) => !RUNNER.test(scriptName));
   const names = frames.slice(0, end < 0 ? undefined : end).map(({ functionName }) => functionName);
   if (file.includes('vitest') && names.slice(0, 4).some((name) => PLUMBING_FUNCTION.test(name)))

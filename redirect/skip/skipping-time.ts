@@ -100,7 +100,7 @@ export class SkippingTime {
   private file: string | undefined;
   /** What has prevented the last jump, and the real time at which that was first and last seen. */
   private obstacle:
-    | { readonly cause: string; readonly sinceMs: number; seenMs: number }
+    | { readonly cause: string; readonly sinceMs: number; readonly seenMs: number }
     | undefined;
   private jumps = 0;
   private timersAtJump = 0;
@@ -284,11 +284,8 @@ export class SkippingTime {
     // A test that waits for nothing of ours gains nothing from the routines of a lone server.
     const awaitsPeers = isExact && hasPeers;
     if (!Number.isFinite(goalMs) && !awaitsPeers) return false;
-    const cause =
-      this.jumps > MAX_JUMPS
-        ? 'a test that may hang'
-        : (this.outside.underWay() ??
-          (goalMs > limits.firstMs && !awaitsPeers ? BEFORE_LIMIT : undefined));
+    const isBeyondLimit = goalMs > limits.firstMs && !awaitsPeers;
+    const cause = this.otherObstacle() ?? (isBeyondLimit ? BEFORE_LIMIT : undefined);
     if (cause !== undefined) {
       const seenMs = elapsedNow();
       const sinceMs = obstacle?.cause === cause ? obstacle.sinceMs : seenMs;
@@ -326,13 +323,19 @@ export class SkippingTime {
     return true;
   }
 
+  private otherObstacle(): string | undefined {
+    if (this.jumps > MAX_JUMPS) return 'a test that may hang';
+    const hasFakes =
+      [this.realm.setTimeout, timers.setTimeout].some(isTestDouble) ||
+      timers.setTimeout !== setTimeout;
+    return hasFakes || !this.dates.areInForce ? 'a test with fake timers' : this.outside.underWay();
+  }
+
   /** Whether the running test wants jumps, and the process would live to see a later time. */
   private mayJump(): boolean {
-    const { dates, options, realm } = this;
+    const { realm } = this;
     const { limits, waits } = this.timers;
-    const hasFakes =
-      [realm.setTimeout, timers.setTimeout].some(isTestDouble) || timers.setTimeout !== setTimeout;
-    if (!dates.areInForce || hasFakes || !options.mayJump()) return false;
+    if (!this.options.mayJump()) return false;
     if ('__vitest_worker__' in realm)
       return !waitsForVitest(realm, Number.isFinite(limits.firstMs));
     if (waits.isAwaited || limits.isAwaited) return true;

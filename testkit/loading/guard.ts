@@ -1,5 +1,5 @@
 /** Guards this thread and its descendants. Each entry point for tests loads it, before the library. */
-import { prepareDate } from './early-date.js';
+import { prepareDate } from '../../redirect/skip/early-date.js';
 import { requireOnce } from './main-realm.js';
 
 type PreloadModule = typeof import('../../redirect/preload.js');

@@ -46,9 +46,9 @@ t.test('the README summarizes the published figures', async (t) => {
   const waiting = column('waiting-suite', 'ratio');
   const subjects: [string, string, number[]][] = [
     [
-      'tests that wait for locks or BullMQ, with the clock `skip`',
+      'the suites of seven queue and lock libraries, with the clock `skip`',
       'their time on Valkey',
-      waiting.slice(0, 2),
+      column('public-suites', 'ratio'),
     ],
     [`${faster.length} of ${all.length} workloads`, cpu, faster],
     ['small keys, hashes and a large sorted set', "Valkey's memory", memory('bytes per')],

@@ -178,6 +178,11 @@ export async function checkSetups(
   const { run, write } = project(t, files, join(installed, `setups-${kind}`));
   const { code, stderr, stdout } = await run(command.split(' '));
   t.matchStrict({ code, output: stdout + stderr }, { code: 0, output: /skipped [23]\.\d s/ });
+  if (kind === 'jest') {
+    write(file, "/** @jest-environment jsdom */ test('hangs', () => new Promise(() => {}), 700);");
+    const { stderr } = await run(command.split(' '), { VALKEY_TS_CLOCK: 'skip' });
+    t.matchStrict(stderr, /skipped 0\.0 s/, 'a limit alone causes no jump, in a window too');
+  }
   const env = { NODE_OPTIONS: '--require valkey-ts/register', VALKEY_TS_CLOCK: 'skip' };
   if (kind === 'node') return;
   if (kind === 'mocha') {
