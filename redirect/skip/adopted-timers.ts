@@ -6,7 +6,7 @@ import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
 import { startTimer } from '../../runtime/true-timers.js';
 import { ReplacedMethod } from '../replaced-method.js';
-import { inOrder, type Pending, type Timeout, TimerQueue } from './timer-queue.js';
+import { inOrder, type NodeTimer, type Pending, TimerQueue } from './timer-queue.js';
 
 /** Node's longest delay. A timer with it only keeps the process alive. */
 const NEVER_MS = 2 ** 31 - 1;
@@ -28,7 +28,7 @@ interface Adoption {
   pending: Pending | undefined;
 }
 
-type AdoptedTimer = Timeout & { [ADOPTION]?: Adoption | undefined };
+type AdoptedTimer = NodeTimer & { [ADOPTION]?: Adoption | undefined };
 
 interface TimerOwner {
   elapsedMs(): number;
@@ -57,7 +57,7 @@ export class AdoptedTimers {
       'refresh',
       (timer, args, original) => {
         Reflect.apply(original, timer, args);
-        this.restart(timer as Timeout);
+        this.restart(timer as NodeTimer);
         return timer;
       },
     );

@@ -6,7 +6,7 @@ import { type Server, Socket } from 'node:net';
 import { socketAccess } from '../../runtime/socket-access.js';
 import { elapsedNow } from '../../runtime/true-timers.js';
 import { ReplacedMethod } from '../replaced-method.js';
-import { Exchange, type HasEnded, type WatchedSocket } from './exchange.js';
+import { type HasEnded, SocketEnd, type WatchedSocket } from './exchange.js';
 
 interface Message {
   readonly request: ClientRequest & { readonly upgrade?: unknown; readonly res?: Response | null };
@@ -21,18 +21,18 @@ const ON_READ = Object.getOwnPropertySymbols(new Socket()).find(
   ({ description }) => description === 'kBufferCb',
 ) as symbol;
 
-export class Connections {
-  private readonly exchanges = new WeakMap<Socket, Exchange>();
+export class AwaitedSockets {
+  private readonly exchanges = new WeakMap<Socket, SocketEnd>();
   /** The open TCP sockets, by their own port and the other's. */
-  private readonly byPorts = new Map<string, Exchange>();
+  private readonly byPorts = new Map<string, SocketEnd>();
   /** The servers of this thread at Unix sockets, by their paths. The system delivers to them immediately. */
   private readonly atPaths = new Map<string, Server>();
-  private readonly paths = new WeakMap<Exchange, string>();
-  private readonly inUse = new Set<Exchange>();
+  private readonly paths = new WeakMap<SocketEnd, string>();
+  private readonly inUse = new Set<SocketEnd>();
   private readonly withOnRead = new WeakSet<Socket>();
   private readonly endedFetches = new WeakSet<object>();
   /** Sessions of Postgres that have sent LISTEN. */
-  private readonly listening = new Set<Exchange>();
+  private readonly listening = new Set<SocketEnd>();
   private readonly methods: readonly ReplacedMethod[];
   private readonly listeners: Readonly<Record<string, (message: Message) => unknown>> = {
     'net.server.socket': ({ socket }) => this.accept(socket),
@@ -55,7 +55,7 @@ export class Connections {
 
   /** @param open - The sockets that are connected already. */
   constructor(open: readonly Socket[]) {
-    const on = (name: string, note: (one: Exchange, first: never) => void): ReplacedMethod =>
+    const on = (name: string, note: (one: SocketEnd, first: never) => void): ReplacedMethod =>
       new ReplacedMethod(Socket.prototype, name, (socket, [first]) => {
         const exchange = this.find(socket as WatchedSocket);
         if (exchange === undefined) return;
@@ -131,8 +131,8 @@ export class Connections {
     this.use(exchange);
   }
 
-  private watch(socket: WatchedSocket, isClient: boolean): Exchange {
-    const exchange = new Exchange(socket, isClient);
+  private watch(socket: WatchedSocket, isClient: boolean): SocketEnd {
+    const exchange = new SocketEnd(socket, isClient);
     this.exchanges.set(socket, exchange);
     socket.once('close', () => this.forget(exchange));
     this.followOnRead(socket);
@@ -155,13 +155,13 @@ export class Connections {
     });
   }
 
-  private forget(exchange: Exchange): void {
+  private forget(exchange: SocketEnd): void {
     if (this.exchanges.get(exchange.socket) === exchange) this.exchanges.delete(exchange.socket);
     this.inUse.delete(exchange);
     this.listening.delete(exchange);
   }
 
-  private pair(exchange: Exchange): void {
+  private pair(exchange: SocketEnd): void {
     const { socket } = exchange;
     const { localPort, remotePort } = socket;
     if (!localPort || !remotePort) return;
@@ -173,7 +173,7 @@ export class Connections {
   }
 
   /** A TLS socket may wrap one that was connected before. */
-  private find(socket: WatchedSocket): Exchange | undefined {
+  private find(socket: WatchedSocket): SocketEnd | undefined {
     const exchange =
       this.exchanges.get(socket) ??
       (socket._parent ? this.exchanges.get(socket._parent) : undefined);
@@ -184,25 +184,25 @@ export class Connections {
     return exchange;
   }
 
-  private use(exchange: Exchange): void {
+  private use(exchange: SocketEnd): void {
     for (const one of exchange.peer ? [exchange, exchange.peer] : [exchange]) {
       one.touch();
       this.inUse.add(one);
     }
   }
 
-  private wrote(exchange: Exchange, chunk: string | Buffer): void {
+  private wrote(exchange: SocketEnd, chunk: string | Buffer): void {
     exchange.wrote(chunk);
     if (exchange.postgres?.listens) this.listening.add(exchange);
   }
 
-  private read(exchange: Exchange, chunk: Buffer | null): void {
+  private read(exchange: SocketEnd, chunk: Buffer | null): void {
     exchange.read(chunk);
     if (exchange.postgres?.isAnswered && !exchange.peer && this.listening.size === 0)
       exchange.settle();
   }
 
-  private expect(exchange: Exchange | undefined, hasEnded: HasEnded): void {
+  private expect(exchange: SocketEnd | undefined, hasEnded: HasEnded): void {
     if (exchange === undefined) return;
     exchange.requests.add(hasEnded);
     this.use(exchange);

@@ -25,12 +25,12 @@ export type WatchedSocket = Socket & {
 /** Whether the response to an HTTP request has ended. After an upgrade, as to a WebSocket, the protocol is unknown. */
 export type HasEnded = () => boolean | 'upgraded';
 
-export class Exchange {
+export class SocketEnd {
   /** With TLS, the socket that has the plain text. */
   socket: WatchedSocket;
   readonly isClient: boolean;
   /** The other end, if that is in this thread too. */
-  peer: Exchange | undefined;
+  peer: SocketEnd | undefined;
   postgres: PostgresSession | undefined;
   readonly requests = new Set<HasEnded>();
   /** Whether it has written since it has last read. */

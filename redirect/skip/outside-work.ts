@@ -5,10 +5,10 @@ import { isMainThread, MessagePort, parentPort } from 'node:worker_threads';
 import { loadFfi } from '../../runtime/ffi.js';
 import { elapsedNow } from '../../runtime/true-timers.js';
 import { ReplacedMethod } from '../replaced-method.js';
-import { Connections } from './connections.js';
+import { AwaitedSockets } from './connections.js';
 import { DOUBT_MS } from './exchange.js';
 
-/** The types of async resources that are idle, or whose work `Connections` or libuv's count of requests shows. */
+/** The types of async resources that are idle, or whose work `AwaitedSockets` or libuv's count of requests shows. */
 const NOT_WORK = new Set(
   `Immediate TickObject Microtask PROMISE
   BLOBREADER DIRHANDLE DNSCHANNEL ELDHISTOGRAM FILEHANDLE HEAPSNAPSHOT LOCKS SIGINTWATCHDOG SIGNALWRAP TTYWRAP
@@ -49,7 +49,7 @@ export interface WorkingRealm {
 
 export class OutsideWork {
   private readonly countRequests = requestCounter();
-  private readonly connections: Connections;
+  private readonly connections: AwaitedSockets;
   /** Each is work while it keeps the process alive. */
   private readonly handles = new Map<WeakRef<Handle>, string>();
   private readonly known = new WeakSet<object>(parentPort ? [parentPort] : []);
@@ -65,7 +65,7 @@ export class OutsideWork {
 
   /** @param open - The sockets that are connected already. @throws {Error} When this Node has no `node:ffi`. */
   constructor(open: readonly Socket[], realm: WorkingRealm) {
-    this.connections = new Connections(open);
+    this.connections = new AwaitedSockets(open);
     const { _getActiveHandles } = process as unknown as { _getActiveHandles(): object[] };
     for (const one of _getActiveHandles()) {
       if (!(one instanceof MessagePort)) {

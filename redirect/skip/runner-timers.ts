@@ -1,6 +1,6 @@
 /** Recognizes the timers of a test runner, by the code that sets them. */
 import { getCallSites } from 'node:util';
-import type { Timeout } from './timer-queue.js';
+import type { NodeTimer } from './timer-queue.js';
 
 /** Enough to reach the code that has called `setTimeout`, and that which has called it. */
 const FRAMES = { toCaller: 11, toPurpose: 24 };
@@ -34,7 +34,7 @@ export function timerKind({
   _onTimeout,
   _repeat,
   _timerArgs,
-}: Timeout): 'limit' | 'plumbing' | 'wait' {
+}: NodeTimer): 'limit' | 'plumbing' | 'wait' {
   // No runner passes arguments, as Node does for its promises and sockets.
   if (_idleTimeout < MIN_LIMIT_MS || _timerArgs !== undefined) return 'wait';
   const source = Function.prototype.toString.call(_onTimeout);

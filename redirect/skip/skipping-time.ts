@@ -21,7 +21,7 @@ import { Dates, type Realm } from './dates.js';
 import { DOUBT_MS } from './exchange.js';
 import { OutsideWork, type WorkingRealm } from './outside-work.js';
 import { timerKind, waitsForVitest } from './runner-timers.js';
-import type { Timeout } from './timer-queue.js';
+import type { NodeTimer } from './timer-queue.js';
 
 /** A recurring task of a server, which a long jump need not run at each period. */
 export interface Routine {
@@ -199,7 +199,7 @@ export class SkippingTime {
   private noteResource(id: number, type: string, resource: object): void {
     if (type === 'Test') this.tests.add(id);
     if (type !== 'Timeout') return this.outside.began(id, type, resource);
-    const timer = resource as Timeout;
+    const timer = resource as NodeTimer;
     const [mark] = timer._timerArgs ?? [];
     if (mark === BACKGROUND_TIMER || !this.timers.announced(timer)) return;
     const isPaused = this.pausedAtMs !== null;

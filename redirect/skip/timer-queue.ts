@@ -1,7 +1,7 @@
 /** The pending timers of the clock `skip`, as a binary heap. Those of one time keep the order in which they were set. */
 
 /** Node's object. */
-export interface Timeout extends NodeJS.Timeout {
+export interface NodeTimer extends NodeJS.Timeout {
   _idleTimeout: number;
   /** Null until Node has scheduled it. */
   readonly _idleStart: number | null;
@@ -17,7 +17,7 @@ export interface Pending {
   readonly lateMs: number;
   readonly order: number;
   /** Null once it has been set anew. */
-  timer: Timeout | null;
+  timer: NodeTimer | null;
 }
 
 const isLive = ({ timer }: Pending): boolean => timer?._destroyed === false;

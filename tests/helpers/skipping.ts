@@ -74,7 +74,11 @@ export async function checkSkipping(
   t.strictSame(output.match(/valkey-ts: .*/g), [`valkey-ts: ${file}: skipped 3.0 h`]);
 }
 
-const VITEST_CONFIG = "export default { test: { setupFiles: ['valkey-ts/register'] } }";
+/** vitest 3 loads no setup file from above the project's directory. */
+const VITEST_FILES = {
+  'setup.mjs': "import 'valkey-ts/register';",
+  'vitest.config.mjs': "export default { test: { setupFiles: ['./setup.mjs'] } }",
+};
 const verdictsOfJest = (text) =>
   JSON.parse(text).testResults[0].assertionResults.map(({ status, title }) => [
     title,
@@ -133,7 +137,7 @@ export async function checkVerdicts(
     [file]: code,
     'planted.cjs': readFileSync(join(ROOT, 'tests/fixtures/skip/planted.cjs'), 'utf8'),
     'package.json': {},
-    'vitest.config.mjs': VITEST_CONFIG,
+    ...VITEST_FILES,
   };
   const { cwd, run } = project(t, files, installed && join(installed, `planted-${kind}`));
   const words = command.split(' ');
@@ -173,7 +177,7 @@ export async function checkSetups(
         if (Kept !== Date || start.constructor !== Kept || new Kept() - start < 2990) throw new Error('another Date');
       });`,
     'package.json': {},
-    'vitest.config.mjs': VITEST_CONFIG,
+    ...VITEST_FILES,
   };
   const { run, write } = project(t, files, join(installed, `setups-${kind}`));
   const { code, stderr, stdout } = await run(command.split(' '));
