@@ -70,7 +70,10 @@ for (const [config, request] of [
 ]) {
   t.test(`${request} with ${JSON.stringify(config)} survives a crash, but not close`, async (t) => {
     const { checkUntouched } = enterProject(t);
-    const servers = await Promise.all(['a', 'b'].map((k) => createServer({ config, data: { k } })));
+    // Another process could take a port between the close and the restart.
+    const servers = await Promise.all(
+      ['a', 'b'].map((k) => createServer({ config, data: { k }, listen: false })),
+    );
     for (const server of servers) await server.call(...request.split(' '));
     for (const server of servers) await crash(server);
     t.strictSame(

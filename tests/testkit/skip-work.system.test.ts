@@ -29,11 +29,12 @@ const HEAD = `import assert from 'node:assert/strict'; import { once } from 'nod
 t.jobs = 4;
 
 async function run(t, code: string, ports = {}) {
-  const { run } = project(t, { 'main.mjs': code, 'late.mjs': '' });
+  const { cwd, run } = project(t, { 'main.mjs': code, 'late.mjs': '' });
   const flags = ['--no-warnings', '--import', 'valkey-ts/register'];
-  return run([process.execPath, ...flags, 'main.mjs', JSON.stringify(ports)], {
+  const result = await run([process.execPath, ...flags, 'main.mjs', JSON.stringify(ports)], {
     VALKEY_TS_CLOCK: 'skip',
   });
+  return { ...result, cwd };
 }
 
 async function passes(t, code: string, ports = {}) {
@@ -80,8 +81,12 @@ t.test("every asynchronous function of Node's modules", { skip: noOpenssl }, asy
     plain: await listen(t, net.createServer({ allowHalfOpen: true }, plain)),
   };
   const sweep = readFileSync(join(ROOT, 'tests/fixtures/skip/sweep.mjs'), 'utf8');
-  const { stderr, stdout } = await run(t, sweep, ports);
-  t.equal(stdout, '[]\n', stderr);
+  const { code, cwd, stderr, stdout } = await run(t, sweep, ports);
+  t.equal(
+    stdout,
+    '[]\n',
+    `exit code ${code} after ${readFileSync(join(cwd, 'running'))}: ${stderr}`,
+  );
 });
 
 t.test('an answer of HTTP lasts until its end, however long its pauses', async (t) => {
