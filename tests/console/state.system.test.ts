@@ -3,12 +3,14 @@ import t from 'tap';
 import {
   goTo,
   openConsole,
+  openPage,
   press,
   shows,
   signIn,
   textIn,
   WITH_BROWSER,
 } from '../helpers/browser.js';
+import { startServer } from '../helpers/library.js';
 import { untilReply } from '../helpers/until.js';
 
 const field = (page) => page.locator('dialog').getByRole('textbox').last();
@@ -58,21 +60,22 @@ t.test('an opened field follows a reload of its key', WITH_BROWSER, async (t) =>
 });
 
 t.test('a stopped scan stays stopped when a folder shows more', WITH_BROWSER, async (t) => {
-  const { call, page, url } = await openConsole(t);
+  const { call, server } = await startServer(t, { clock: 'system' });
   await call('EVAL', "for i = 1, 30000 do redis.call('SET', (i % 2) .. ':' .. i, 1) end", 0);
-  // The second step of the first scan waits.
+  // The console loads only once, after the route is set, so every step of a scan is counted.
+  const page = await openPage(t, 'about:blank');
+  // The third step of the first scan waits.
   const held: (() => void)[] = [];
   let scans = 0;
   await page.routeWebSocket(/./, (socket) => {
-    const server = socket.connectToServer();
+    const link = socket.connectToServer();
     socket.onMessage((data) => {
-      if (`${data}`.includes('\nSCAN\r') && ++scans === 3) held.push(() => server.send(data));
-      else server.send(data);
+      if (`${data}`.includes('\nSCAN\r') && ++scans === 3) held.push(() => link.send(data));
+      else link.send(data);
     });
   });
-  await page.goto(`${url}#keys`);
-  await page.reload();
-  await untilReply(() => held.length, /1/);
+  await page.goto(`${(await server.console()).url}#keys`);
+  await untilReply(async () => `${held.length} held: ${await textIn(page, '#app')}`, /^1 held/);
   await press(page, 'Stop');
   held[0]();
   await shows(page, '.status', /^Stopped after/);
