@@ -109,6 +109,11 @@ export class TrackingTable {
     }
   }
 
+  /** Removes all IDs of closed clients now. */
+  sweepAll(isGone: (clientId: number) => boolean): void {
+    while (this.unswept !== null || this.isSweepDue) this.sweep(isGone);
+  }
+
   clear(): void {
     this.readers.clear();
     this.itemCount = 0;

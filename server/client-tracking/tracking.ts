@@ -60,6 +60,7 @@ export class Tracking implements KeyListener {
   private isListening = false;
   /** Messages that wait for the end of the command that changed the keys. */
   private pending: Invalidation[] = [];
+  private readonly isGone = (id: number): boolean => this.clients.get(id) === undefined;
 
   constructor(context: ServerContext, { clients, replies, pushes }: TrackingParts) {
     this.context = context;
@@ -78,8 +79,13 @@ export class Tracking implements KeyListener {
 
   private tick(): void {
     this.limit();
-    this.table.sweep((id) => this.clients.get(id) === undefined);
+    this.table.sweep(this.isGone);
     this.stopListening();
+  }
+
+  /** DEBUG SWEEP-TRACKING-TABLE. */
+  sweepAll(): void {
+    this.table.sweepAll(this.isGone);
   }
 
   /** Clients that track. */

@@ -458,7 +458,7 @@ export class Replication implements ReplicasHost {
     const { clients } = this.parts;
     if (error !== null) {
       log.warning(
-        `== CRITICAL == This primary is sending an error to its replica: '-${errorForLog(error.message, this.context.config.values)}' after processing the command '${command}'`,
+        `== CRITICAL == This primary is sending an error to its replica: '${errorForLog(`-${error.message}`, this.context.config.values)}' after processing the command '${command}'`,
       );
       stats.errorRepliesToPeers++;
     }

@@ -85,8 +85,7 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['force-free-primary-async', subcommand(1, 1, ({ reply }) => reply.ok())],
   // A table that shrinks here never has to stop doing so.
   ['hashtable-can-abort-shrink', subcommand(1, 1, ({ reply }) => reply.ok())],
-  // A client's entries go when it disconnects.
-  ['sweep-tracking-table', subcommand(0, 0, ({ reply }) => reply.ok())],
+  ['sweep-tracking-table', subcommand(0, 0, sweepTrackingTable)],
   ['help', subcommand(0, 0, help)],
   ['htstats', subcommand(1, 2, tableStats)],
   ['htstats-key', subcommand(1, 2, valueTableStats)],
@@ -184,6 +183,11 @@ function rewriteWholeConfig(call: ServerCall): void {
   } catch (error) {
     throw configRewriteForceAllFailed(systemErrorText(error));
   }
+  call.reply.ok();
+}
+
+function sweepTrackingTable(call: ServerCall): void {
+  call.server.tracking.sweepAll();
   call.reply.ok();
 }
 

@@ -110,7 +110,7 @@ export const DEBUG_HELP: readonly string[] = [
   'HASHTABLE-CAN-ABORT-SHRINK <0|1>',
   '    No effect: a table always finishes shrinking.',
   'SWEEP-TRACKING-TABLE',
-  '    No effect: the tracked keys of a client go when it disconnects.',
+  '    Remove closed clients from the tracking table now, instead of in the background.',
   'FORCE-FREE-PRIMARY-ASYNC <0|1>',
   '    Accepted without effect.',
   'CLIENT-ENFORCE-REPLY-LIST <0|1>',

@@ -50,7 +50,7 @@ const HELP = [
   '    Show the other Sentinels of a primary.',
   'SET <primary-name> <option> <value> [<option> <value> ...]',
   '    Change how a primary is watched.',
-  'SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]',
+  'SIMULATE-FAILURE (CRASH-AFTER-ELECTION|CRASH-AFTER-PROMOTION|HELP) [...]',
   '    End the process in the middle of the next failover.',
 ];
 

@@ -65,8 +65,7 @@ export const simulateFailure = command(
     since: '3.2.0',
     arity: -3,
     args: [
-      oneOf('mode', [word(AFTER_ELECTION), word(AFTER_PROMOTION), word('help')], {
-        optional: true,
+      oneOf('mode', [word('CRASH-AFTER-ELECTION'), word('CRASH-AFTER-PROMOTION'), word('HELP')], {
         multiple: true,
       }),
     ],

@@ -147,7 +147,7 @@ export class PrimaryStream {
   requestFailed(error: Refusal, command: string, entry: CommandEntry | undefined): void {
     const { config, log, shutdown, stats } = this.context;
     log.warning(
-      `== CRITICAL == This replica is sending an error to its primary: '-${errorForLog(error.message, config.values)}' after processing the command '${command}'`,
+      `== CRITICAL == This replica is sending an error to its primary: '${errorForLog(`-${error.message}`, config.values)}' after processing the command '${command}'`,
     );
     this.logLatestBytes();
     stats.errorRepliesToPeers++;

@@ -208,6 +208,31 @@ t.test('the tracking table keeps at most tracking-table-max-keys keys', async (t
   t.match(await stats(), /tracking_total_keys:0\r\ntracking_total_items:0\r\n/);
 });
 
+t.test('the table loses a closed client in the background, or by DEBUG', async (t) => {
+  const config = { 'enable-debug-command': 'yes' };
+  const server = closing(t, await createServer({ clock: 'manual', config }));
+  const items = async () => /tracking_total_items:(\d+)/.exec(await server.call('INFO'))[1];
+  const staying = await speaker(t, server.port);
+  await say(staying, 'CLIENT TRACKING ON');
+  await say(staying, 'GET shared');
+  for (const sweep of [
+    () => server.clock.advance(1000),
+    () => server.call('DEBUG', 'SWEEP-TRACKING-TABLE'),
+  ]) {
+    const leaving = await speaker(t, server.port);
+    await say(leaving, 'CLIENT SETNAME leaving');
+    await say(leaving, 'CLIENT TRACKING ON');
+    await say(leaving, 'MGET shared own');
+    await server.call('CLIENT', 'KILL', 'NAME', 'leaving');
+    await leaving.closed();
+    t.equal(await items(), '3');
+    await sweep();
+    t.equal(await items(), '1');
+  }
+  await server.call('SET', 'shared', '1');
+  t.equal(await pushed(staying), '>2|$10|invalidate|*1|$6|shared|');
+});
+
 t.test('effects have no listener after the last tracking client has disconnected', async (t) => {
   const server = await start(t);
   const wire = await speaker(t, server.port);

@@ -195,6 +195,12 @@ t.test('a client hears of events', async (t) => {
   t.match(String(await event), /master mymaster 127\.0\.0\.1 1 quorum 1/);
 });
 
+t.test('COMMAND DOCS says that SIMULATE-FAILURE needs a mode', async (t) => {
+  const { call } = await startSentinel(t, []);
+  const docs = String(await call('COMMAND', 'DOCS', 'sentinel|simulate-failure'));
+  t.match(docs, /flags,multiple,.*token,CRASH-AFTER-ELECTION,.*-PROMOTION,.*token,HELP$/);
+});
+
 t.test('COMMAND describes all commands of a Sentinel', async (t) => {
   const { call, wire } = await startSentinel(t, []);
   const all = String(await wire.send(['COMMAND']));
