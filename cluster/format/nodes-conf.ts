@@ -8,7 +8,14 @@
  * @see `clusterLoadConfig` and `clusterGenNodeDescription` in Valkey's `cluster_legacy.c`
  */
 import { isIPv4, isIPv6 } from 'node:net';
-import { endOfRun, markSlots, noSlots, slotRanges } from '../../datatypes/keyspace/slot-set.js';
+import {
+  endOfRun,
+  isSameSet,
+  markSlots,
+  noSlots,
+  slotRanges,
+  without,
+} from '../../datatypes/keyspace/slot-set.js';
 import { contentLines, plainWords, suspicionIn } from '../../persistence/text-file.js';
 import { SLOT_COUNT } from '../../protocol/slots.js';
 import { NodeFlag } from '../packet.js';
@@ -106,9 +113,14 @@ function values({ extensions, ports }: SavedNode): string {
  * Reads nodes.conf.
  *
  * @param usesTls - `tls-cluster`: in files without values the port is then the TLS port.
+ * @param warn - Is told of claims to slots that are left out.
  * @throws {SyntaxError} When a line is damaged; it names the line.
  */
-export function readNodesConf(text: string, usesTls: boolean): SavedState {
+export function readNodesConf(
+  text: string,
+  usesTls: boolean,
+  warn?: (text: string) => void,
+): SavedState {
   const found = new Found(usesTls);
   for (const { number, text: line } of contentLines(withoutBrokenZones(text))) {
     // Only the address, with its host name and values, is case-sensitive.
@@ -124,6 +136,9 @@ export function readNodesConf(text: string, usesTls: boolean): SavedState {
   }
   const selves = found.nodes.filter(({ flags }) => flags & NodeFlag.myself);
   if (selves.length !== 1) throw new SyntaxError(`${selves.length} lines have the flag myself`);
+  for (const id of found.dropWeakClaims()) {
+    warn?.(`Node ${id} cannot serve slots. Ignoring those in its line that another node has.`);
+  }
   return found;
 }
 
@@ -137,6 +152,11 @@ function withoutBrokenZones(text: string): string {
     isPlainText(zone) || zone.includes(',shard-id=') ? field : '',
   );
 }
+
+/** A primary that has an address, or the node itself, which may have keys in its slots. */
+const canServe = (flags: number): boolean =>
+  (flags & NodeFlag.myself) !== 0 ||
+  (flags & (NodeFlag.primary | NodeFlag.noAddr)) === NodeFlag.primary;
 
 /** The state that the lines read so far describe. */
 class Found implements SavedState {
@@ -169,10 +189,11 @@ class Found implements SavedState {
     if (this.nodes.some((node) => node.id === id)) {
       throw new SyntaxError('the node has a line already');
     }
+    const bits = flags.split(',').reduce((sum, word) => sum | flagOf(word), 0);
     this.nodes.push({
       id: nodeId(id),
       ...readAddress(address, this.usesTls),
-      flags: flags.split(',').reduce((bits, word) => bits | flagOf(word), 0),
+      flags: bits,
       primaryId: primary === '-' ? '' : nodeId(primary),
       pingSentAtMs: wholeNumber(ping),
       pongReceivedAtMs: wholeNumber(pong),
@@ -180,6 +201,19 @@ class Found implements SavedState {
       isConnected: link === 'connected',
       slots: this.readSlots(slots),
     });
+    if (canServe(bits)) this.own(this.nodes.at(-1) as SavedNode);
+  }
+
+  /** Leaves a node that cannot serve only the slots that have no other owner. Returns the IDs of those that lose some. */
+  dropWeakClaims(): string[] {
+    const losers: string[] = [];
+    for (const node of this.nodes.filter(({ flags }) => !canServe(flags))) {
+      const free = without(node.slots, this.owned);
+      if (!isSameSet(free, node.slots)) losers.push(node.id);
+      node.slots.set(free);
+      this.own(node);
+    }
+    return losers;
   }
 
   /** Reads ranges, and migrating slots as `[slot->-id]` and `[slot-<-id]`. */
@@ -189,20 +223,25 @@ class Found implements SavedState {
       if (word.startsWith('[')) {
         const [, slot, sign, id] = /^\[(\d+)-([<>])-(\w+)\]$/.exec(word) ?? [];
         (sign === '>' ? this.migrating : this.importing).set(slotNumber(slot), nodeId(id));
-      } else this.own(slots, word);
+      } else markSlots(slots, ...slotRange(word), true);
     }
     return slots;
   }
 
-  private own(slots: Uint8Array, word: string): void {
-    const [from, to = from, ...rest] = word.split('-');
-    const [first, last] = [slotNumber(from), slotNumber(to)];
-    if (rest.length > 0 || first > last) throw new SyntaxError(`${word} is no range`);
-    const taken = endOfRun(this.owned, first, false, last + 1);
-    if (taken <= last) throw new SyntaxError(`slot ${taken} has another owner`);
-    markSlots(this.owned, first, last, true);
-    markSlots(slots, first, last, true);
+  private own({ slots }: SavedNode): void {
+    for (const [first, last] of slotRanges(slots)) {
+      const taken = endOfRun(this.owned, first, false, last + 1);
+      if (taken <= last) throw new SyntaxError(`slot ${taken} has another owner`);
+      markSlots(this.owned, first, last, true);
+    }
   }
+}
+
+function slotRange(word: string): [first: number, last: number] {
+  const [from, to = from, ...rest] = word.split('-');
+  const [first, last] = [slotNumber(from), slotNumber(to)];
+  if (rest.length > 0 || first > last) throw new SyntaxError(`${word} is no range`);
+  return [first, last];
 }
 
 function wholeNumber(word: string | undefined, most = Number.MAX_SAFE_INTEGER): number {

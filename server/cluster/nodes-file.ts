@@ -71,7 +71,7 @@ export class NodesFile {
    * @throws {StartRefused} When it cannot be read, or is damaged.
    */
   load(): SavedState | null {
-    const { config, disk } = this.context;
+    const { config, disk, log } = this.context;
     const { clusterConfigFile: name, tlsCluster } = config.values;
     let text: string;
     try {
@@ -86,7 +86,7 @@ export class NodesFile {
     }
     if (text === '') return null;
     try {
-      return readNodesConf(text, tlsCluster);
+      return readNodesConf(text, tlsCluster, (warning) => log.warning(warning));
     } catch (error) {
       const { message } = error as Error;
       throw new StartRefused(

@@ -29,7 +29,7 @@ export class Stats {
   longestTurnUsec = 0;
   mostCommandsInTurn = 0;
   cronUsec = 0;
-  /** Snapshots in the background. Valkey forks a child process for each. */
+  /** Snapshots in the background for which Valkey would fork a child process. */
   snapshots = 0;
   errorReplies = 0;
   /** Exceptions that nobody foresaw. */

@@ -168,8 +168,8 @@ export class RdbSave implements SnapshotJob {
     onEnd: Running['onEnd'],
     contents: RdbContents,
   ): void {
-    const { dataset, effects, stats } = this.context;
-    stats.snapshots++;
+    const { config, dataset, effects, stats } = this.context;
+    if (config.values.forklessPolicy === 'require-fork') stats.snapshots++;
     const run = dataset.snapshot(this.snapshotParts(file, contents, onEnd !== null), {
       onDone: () => void this.commit(file, name, path),
       onFailure: (error) => this.fail(error, name),

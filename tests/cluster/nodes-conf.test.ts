@@ -91,6 +91,22 @@ t.test('Nodes that are still being met are not written', async (t) => {
   t.equal(writeNodesConf({ ...conf, nodes }), `vars currentEpoch 9 lastVoteEpoch 8\n`);
 });
 
+t.test('A slot in two lines goes to the primary that has an address', async (t) => {
+  const self = `${ID} h:1@2 myself,master - 0 0 1 connected 0-99`;
+  for (const flags of ['noflags', 'slave', 'master,fail,noaddr']) {
+    const other = `${OTHER} h:3@4 ${flags} - 0 0 9 connected 90-109`;
+    for (const text of [`${self}\n${other}`, `${other}\n${self}`]) {
+      const warnings = [];
+      const { nodes } = readNodesConf(text, false, (warning) => warnings.push(warning));
+      t.strictSame(Object.fromEntries(nodes.map(({ id, slots }) => [id, slotRanges(slots)])), {
+        [ID]: [[0, 99]],
+        [OTHER]: [[100, 109]],
+      });
+      t.matchStrict(warnings, [new RegExp(`^Node ${OTHER} .* another node`)]);
+    }
+  }
+});
+
 t.test('The error for a damaged file names the line', async (t) => {
   const self = `${ID} h:1@2 myself,master - 0 0 1 connected 0-99`;
   const other = (rest: string) => `${self}\n${OTHER} ${rest}`;
@@ -102,6 +118,7 @@ t.test('The error for a damaged file names the line', async (t) => {
   refused(`${self} [7->-${OTHER}`, /^Line 1 is damaged/);
   refused(`${self}\n${self}`, /^Line 2 is damaged, the node has a line already/);
   refused(other('h:1@2 master - 0 0 1 connected 99'), /^Line 2 .* slot 99 has another owner/);
+  refused(other('h:1@2 master - 0 0 1 connected 99').replace(',master', ''), /another owner/);
   refused(other('h:1@2 master - 0 0 1'), /^Line 2 is damaged, it is too short/);
   refused(other('h:1@2 king - 0 0 1 connected'), /^Line 2 is damaged, king is no flag/);
   refused(other('h:1@2 slave x 0 0 1 connected'), /^Line 2 is damaged, x is no id/);

@@ -72,6 +72,14 @@ t.test('Expired keys in a file are not loaded', async (t) => {
   t.equal(await info(later, 'rdb_last_load_keys_expired'), '1');
 });
 
+t.test('INFO counts no fork for a save that forkless-policy calls forkless', async (t) => {
+  const saver = await startSaver(t, { 'forkless-policy': 'prefer-forkless' });
+  await saver.call('BGSAVE');
+  await untilSaved(saver);
+  t.equal(await info(saver, 'rdb_last_bgsave_type'), 'forkless');
+  t.equal(await info(saver, 'total_forks'), '0');
+});
+
 t.test('Changes during BGSAVE still count as unsaved afterwards', async (t) => {
   const saver = await startSaver(t);
   const { call, dir } = saver;
