@@ -428,7 +428,7 @@ t.test('a set agrees with a set', (t) =>
 );
 
 t.test('a sorted set agrees with a sorted array', (t) =>
-  compare(t, new SortedSetModel(), { 'zset-max-listpack-entries': '20' }, ['listpack', 'btree']),
+  compare(t, new SortedSetModel(), { 'zset-max-listpack-entries': '20' }, ['btree', 'listpack']),
 );
 
 t.test('a stream agrees with an array', (t) =>
