@@ -189,19 +189,19 @@ class Found implements SavedState {
     if (this.nodes.some((node) => node.id === id)) {
       throw new SyntaxError('the node has a line already');
     }
-    const bits = flags.split(',').reduce((sum, word) => sum | flagOf(word), 0);
-    this.nodes.push({
+    const node: SavedNode = {
       id: nodeId(id),
       ...readAddress(address, this.usesTls),
-      flags: bits,
+      flags: flags.split(',').reduce((bits, word) => bits | flagOf(word), 0),
       primaryId: primary === '-' ? '' : nodeId(primary),
       pingSentAtMs: wholeNumber(ping),
       pongReceivedAtMs: wholeNumber(pong),
       configEpoch: wholeNumber(epoch),
       isConnected: link === 'connected',
       slots: this.readSlots(slots),
-    });
-    if (canServe(bits)) this.own(this.nodes.at(-1) as SavedNode);
+    };
+    this.nodes.push(node);
+    if (canServe(node.flags)) this.own(node);
   }
 
   /** Leaves a node that cannot serve only the slots that have no other owner. Returns the IDs of those that lose some. */
@@ -223,18 +223,21 @@ class Found implements SavedState {
       if (word.startsWith('[')) {
         const [, slot, sign, id] = /^\[(\d+)-([<>])-(\w+)\]$/.exec(word) ?? [];
         (sign === '>' ? this.migrating : this.importing).set(slotNumber(slot), nodeId(id));
-      } else markSlots(slots, ...slotRange(word), true);
+      } else addRange(slots, slotRange(word));
     }
     return slots;
   }
 
   private own({ slots }: SavedNode): void {
-    for (const [first, last] of slotRanges(slots)) {
-      const taken = endOfRun(this.owned, first, false, last + 1);
-      if (taken <= last) throw new SyntaxError(`slot ${taken} has another owner`);
-      markSlots(this.owned, first, last, true);
-    }
+    for (const range of slotRanges(slots)) addRange(this.owned, range);
   }
+}
+
+/** @throws {SyntaxError} When the set already has one of the slots. */
+function addRange(slots: Uint8Array, [first, last]: readonly [number, number]): void {
+  const taken = endOfRun(slots, first, false, last + 1);
+  if (taken <= last) throw new SyntaxError(`slot ${taken} has another owner`);
+  markSlots(slots, first, last, true);
 }
 
 function slotRange(word: string): [first: number, last: number] {

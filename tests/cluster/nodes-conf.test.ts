@@ -114,6 +114,7 @@ t.test('The error for a damaged file names the line', async (t) => {
     t.throws(() => readNodesConf(text, false), { name: 'SyntaxError', message });
   refused('', '0 lines have the flag myself');
   refused(`${self} 16384`, /^Line 1 is damaged, 16384 is no number up to 16383: a{40} h:1@2/);
+  refused(`${self} 50`, /^Line 1 is damaged, slot 50 has another owner/);
   refused(`${self} 7-3`, /^Line 1 is damaged, 7-3 is no range/);
   refused(`${self} [7->-${OTHER}`, /^Line 1 is damaged/);
   refused(`${self}\n${self}`, /^Line 2 is damaged, the node has a line already/);
