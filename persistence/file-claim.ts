@@ -62,6 +62,17 @@ export class FileClaim {
     this.known = orElse(null, () => ({ place: placeOf(files), state: this.stateOf(files) }));
   }
 
+  /** Whether this server has the data of the files. It then remembers that, as if it had read them. */
+  noteIfKnown(): boolean {
+    if (this.isHeld) return true;
+    const files = this.files();
+    const [place, state] = [placeOf(files), this.stateOf(files)];
+    if (this.known?.place === place && this.known.state === state) return true;
+    if (!files.isSuperseded?.(state)) return false;
+    this.known = { place, state };
+    return true;
+  }
+
   /** For a server that continues with the data of another. */
   inherit({ known }: FileClaim): void {
     this.known = known;

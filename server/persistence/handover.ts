@@ -4,6 +4,7 @@
  * Each side speaks by holding a lock whose name is the message, so a message ends with its sender. The primary holds a request for
  * each of its replication IDs. A replica with such an ID gives up the file, and holds an offer that names the state in which it
  * left it. That lets the primary replace a file which it has never read, but not one that a third server has written since.
+ * A primary offers a file from before its own ID in the same way, so that a replica can replace it after a failover.
  */
 import { hash } from 'node:crypto';
 import type { DiskLock } from '../../persistence/disk.js';
@@ -56,7 +57,7 @@ export class Handover {
   }
 
   isOffered(state: string): boolean {
-    return this.isAsking && this.history().all.some((id) => this.isHeld(id, state));
+    return this.history().all.some((id) => this.isHeld(id, state));
   }
 
   withdraw(): void {

@@ -126,8 +126,30 @@ export class RdbOwnership {
 
   roleChanged(): void {
     const { config, isReplica } = this.context;
+    this.hasDataOfFile();
     this.handover.withdraw();
     if (!isReplica && config.values.save.length > 0 && !config.isPrivate) this.obstacle();
+  }
+
+  /** A file from before this primary's replication ID does not show a replica that it gets that data. An offer does. */
+  replicaAttaches(): void {
+    const { claim, context, handover, parts } = this;
+    if (context.isReplica || handover.isAsking || !this.hasDataOfFile()) return;
+    orElse(undefined, () => {
+      const head = headOf(context.disk, this.path);
+      if (head !== null && head.position?.id !== parts.replication.ids.id)
+        handover.offer(claim.state);
+    });
+  }
+
+  linkIsUp(): void {
+    this.hasDataOfFile();
+    this.followRole();
+  }
+
+  /** A server has only two replication IDs, so this is called at each change of them, before it forgets that of the file. */
+  private hasDataOfFile(): boolean {
+    return !this.context.config.isPrivate && orElse(false, () => this.claim.noteIfKnown());
   }
 
   /** A primary that has asked for the file tries to take it, and a replica gives it to such a primary. */

@@ -218,6 +218,7 @@ export class Replication implements ReplicasHost {
       // The grace period of its RDB channel is over, yet the backlog covers it: treat it as a plain partial resync.
       if (!this.psyncWaits.has(replconf.rdbClientId)) replconf.rdbClientId = 0;
       this.syncs.partial++;
+      this.parts.rdbSave.ownership.replicaAttaches();
       log.notice(
         `Partial resynchronization request from ${name} accepted. Sending ${this.offset - from + 1} bytes of backlog starting from offset ${from}.`,
       );
@@ -245,6 +246,7 @@ export class Replication implements ReplicasHost {
     client.isReplica = true;
     if (this.settings.replDisableTcpNodelay) client.transport?.disableNoDelay();
     this.ensureBacklog();
+    this.parts.rdbSave.ownership.replicaAttaches();
     this.replicas.addForFullSync(
       client.id,
       this.replconfOf(client),

@@ -503,7 +503,7 @@ export class PrimaryLink implements HandshakeHost {
         if (client.closed) return this.lost();
         primaryStream.client = client;
         this.parts.missingData.synced();
-        this.parts.rdbSave.ownership.followRole();
+        this.parts.rdbSave.ownership.linkIsUp();
         primaryStream.acknowledge();
       });
     });

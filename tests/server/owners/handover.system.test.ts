@@ -126,3 +126,71 @@ t.test('servers of one process hand the file over too', async (t) => {
   await next.close();
   t.strictSame(await storedIn(t, config.dir), ['new', 'old']);
 });
+
+t.test('a primary saves over a file from several changes of role ago', async (t) => {
+  const dir = temporaryFolder(t);
+  const first = await startIn(t, dir, { save: '' });
+  const second = await startIn(t, dir, { save: '', replicaof: `127.0.0.1 ${first.port}` });
+  await follows(second, first);
+  await first.ask('SET', 'old', '1');
+  await first.ask('SAVE');
+  await first.end('SIGKILL');
+  await second.ask('REPLICAOF', 'NO', 'ONE');
+  const third = await startIn(t, temporaryFolder(t), { replicaof: `127.0.0.1 ${second.port}` });
+  await follows(third, second);
+  for (const [from, to] of [
+    [second, third],
+    [third, second],
+  ]) {
+    await untilReply(() => from.ask('FAILOVER'), /^\+OK/);
+    await follows(from, to);
+  }
+  await second.ask('SET', 'new', '1');
+  t.equal(await second.ask('SAVE'), '+OK');
+  t.strictSame(await storedIn(t, dir), ['new', 'old']);
+});
+
+for (const how of ['SIGKILL', 'SIGTERM'])
+  t.test(`a replica saves over the file from which its primary restarted: ${how}`, async (t) => {
+    const {
+      all: [old, next],
+      dir,
+    } = await group(t);
+    await old.ask('SAVE');
+    await old.ask('SET', 'later', '1');
+    await old.end(how);
+    const restarted = await start(t, dir, { port: old.port });
+    await restarted.ask('SET', 'restarted', '1');
+    await untilReply(() => next.ask('GET', 'restarted'), /^\$1/);
+    await restarted.end('SIGKILL');
+    await next.ask('REPLICAOF', 'NO', 'ONE');
+    await next.ask('SET', 'new', '1');
+    t.equal(await next.ask('SAVE'), '+OK');
+  });
+
+t.test('a replica saves over what its primary had saved before they met', async (t) => {
+  const dir = temporaryFolder(t);
+  const [next, old] = [await startIn(t, dir, { save: '' }), await startIn(t, dir)];
+  await old.ask('SET', 'old', '1');
+  await old.ask('SAVE');
+  await next.ask('REPLICAOF', '127.0.0.1', `${old.port}`);
+  await follows(next, old);
+  await old.end('SIGKILL');
+  await next.ask('REPLICAOF', 'NO', 'ONE');
+  t.equal(await next.ask('SAVE'), '+OK');
+  t.strictSame(await storedIn(t, dir), ['old']);
+});
+
+t.test('a replica does not save over the file of a server that it never followed', async (t) => {
+  const dir = temporaryFolder(t);
+  const [next, old] = [await startIn(t, dir, { save: '' }), await startIn(t, dir, { save: '' })];
+  const stranger = await startIn(t, dir);
+  await stranger.ask('SET', 'foreign', '1');
+  await stranger.ask('SAVE');
+  await next.ask('REPLICAOF', '127.0.0.1', `${old.port}`);
+  await follows(next, old);
+  await stranger.end('SIGKILL');
+  await next.ask('REPLICAOF', 'NO', 'ONE');
+  t.match(await next.ask('SAVE'), 'belongs to another server');
+  t.strictSame(await storedIn(t, dir), ['foreign']);
+});

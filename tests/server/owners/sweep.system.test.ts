@@ -218,5 +218,6 @@ async function run(t, seed: number) {
 }
 
 const options = needsOwnNetwork();
-for (const seed of simulationSeeds(8, 60, 200))
+// 167 has two failovers, with a restart between them.
+for (const seed of new Set([167, ...simulationSeeds(8, 60, 200)]))
   t.test(`SEED=${seed}`, options, (t) => run(t, seed));

@@ -3,6 +3,7 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '../../helpers/packed.js';
 import { programCommand, startCommand, temporaryFolder } from '../../helpers/program.js';
+import { until } from '../../helpers/until.js';
 import { connect } from '../../helpers/wire.js';
 
 export const IN_CONTAINER = ['unshare', '-r', '--pid', '--fork', '--kill-child'];
@@ -112,6 +113,7 @@ export async function tryStart(t, cwd: string, settings: Settings) {
     async end(how: 'SHUTDOWN' | 'SIGKILL' | 'SIGTERM') {
       if (how === 'SHUTDOWN') await ask(how).then(t.fail, () => {});
       else process.kill(pid, how);
+      await until(() => program.process.exitCode !== null || program.process.signalCode !== null);
       await program.ended();
     },
   };
