@@ -1,6 +1,7 @@
 /** The options of `createServer`, `createCluster` and `createSentinel`, and their checks. */
 
 import type { ClusterOptions, SentinelOptions, ServerOptions } from '../api/index.js';
+import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from '../project/data-options.js';
 import {
   A_FUNCTION,
   A_NUMBER,
@@ -14,7 +15,6 @@ import {
   wholeNumber,
 } from '../runtime/checks.js';
 import type { Clock } from '../runtime/clock.js';
-import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from './data-options.js';
 import { LocalNetwork } from './network/local-network.js';
 import { ValkeyServer } from './valkey-server.js';
 

@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import type { ServerOptions } from '../api/index.js';
+import { DATA_OPTIONS } from '../project/data-options.js';
 import { check } from '../runtime/checks.js';
 import { withOwnErrors } from '../runtime/own-error.js';
 import { Config, type Settings } from '../server/config/config.js';
 import { parseSettings, type SettingPairs, settingsFor } from '../server/config/given-settings.js';
 import type { ParameterName } from '../server/config/parameters/table.js';
 import type { StartupPlan } from '../server/startup/plan.js';
-import { DATA_OPTIONS } from './data-options.js';
 import type { ValkeyServer } from './valkey-server.js';
 
 export type PlannedSettings = Pick<

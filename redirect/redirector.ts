@@ -61,7 +61,13 @@ import { requestServers } from './worker-servers.js';
 const MAX_MESSAGES = 100;
 const LOST_ADVICE = `This process cannot find its test server. Either the run has ended, or a parent process must pass on ${ROUTES_VARIABLE}`;
 
-export class Redirector implements Outside, NativeRouter {
+/** Redirects and guards this thread, unless that has been done. @param preload - The file that does the same for its descendants. */
+export function redirectThread(preload: string): Outside {
+  if (addressGuard.outside === null) addressGuard.setOutside(new Redirector(preload));
+  return addressGuard.outside as Outside;
+}
+
+class Redirector implements Outside, NativeRouter {
   /** From the parent process or thread. */
   routes: Routes | null;
   project: GuardedProject | null = null;
@@ -74,7 +80,6 @@ export class Redirector implements Outside, NativeRouter {
   private readonly messages = new Set<string>();
   private readonly startedUnderVitest = Boolean(process.env.VITEST);
 
-  /** @param preload - The path of the file that creates a Redirector. */
   constructor(preload: string) {
     this.routes = inheritRoutes(preload);
     this.failures = this.routes?.run

@@ -37,10 +37,10 @@ const DROP_INS = { ioredis: 5, iovalkey: 0 };
  * errors and promises which tests see, and those that look for fake timers. The address guard outlives test files.
  */
 const IN_REALM =
-  /^(in-process\/.*|testkit\/((?!project\/).*|project\/(deployment|resolve-options))|redirect\/(address|connect-error|runners\/.*|socket-link)|runtime\/(checks|clock|own-error|quiet|timers-clock)|protocol\/(reply-decoder|request-writer))\.ts$/;
+  /^(in-process\/.*|testkit\/(?!skip\/).*|project\/(data-options|resolve-options)|redirect\/(address|connect-error|socket-link)|runtime\/(checks|clock|own-error|quiet|timers-clock)|protocol\/(reply-decoder|request-writer))\.ts$/;
 /** The sources that an entry point holds itself: they need a peer, or nothing else uses them. */
 const IN_ENTRY =
-  /^(testkit\/(containers\/|drop-in\/|runners\/vitest-hooks|project\/images)|cli\/client\/)/;
+  /^(testkit\/(containers\/|drop-in\/|runners\/vitest-hooks)|project\/images|cli\/client\/)/;
 /** The sources whose classes users meet. */
 const PUBLIC_CLASSES = /(in-process[\\/].*|testkit[\\/].*|clock|reply-decoder)\.ts$/;
 
@@ -182,7 +182,7 @@ function bundleLoaders(build, options, define) {
     }),
     bundle(['built-ins', 'drop-in', 'guard', 'library'].map(loader)),
     bundle([loader('register')], REJECT_BUNDLING),
-    bundle([loader('engine'), loader('project'), 'redirect/preload.ts'], COPY_BUILT_INS, {
+    bundle([loader('engine'), loader('project'), loader('preload')], COPY_BUILT_INS, {
       minifyWhitespace: true,
       lineLimit: 200,
     }),

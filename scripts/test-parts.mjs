@@ -11,7 +11,7 @@ const RECORD = 'scripts/test-parts.json';
 /** The paths of each part, under `tests/`. The fault sweep divides its runs by the name of the part. */
 export const PARTS = {
   package: ['package', 'docs', 'console'],
-  programs: ['cli', 'in-process', 'redirect', 'testkit'],
+  programs: ['cli', 'in-process', 'project', 'redirect', 'testkit'],
   data: ['datatypes', 'differential', 'modules', 'protocol', 'scripting'],
   disk: ['persistence', 'server/disk-sweep', 'server/owners', 'server/persistence'],
   simulations: ['cluster', 'fuzz', 'replication', 'simulation'],

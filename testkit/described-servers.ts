@@ -3,7 +3,7 @@
 import { runInThisContext } from 'node:vm';
 import type { ClusterOptions, ServerOptions } from '../api/index.js';
 import { startNodes } from '../in-process/cluster/start.js';
-import { A_CLOCK_NAME } from '../in-process/data-options.js';
+import { Deployment } from '../in-process/deployment.js';
 import type { StartedCluster, StartedServer, ValkeyServer } from '../in-process/index.js';
 import { CLUSTER_OPTIONS, SERVER_OPTIONS } from '../in-process/options.js';
 import type { StartupPlan } from '../in-process/plan.js';
@@ -11,6 +11,10 @@ import { planOf } from '../in-process/plan.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import { SystemDisk } from '../persistence/system-disk.js';
+import { A_CLOCK_NAME } from '../project/data-options.js';
+import { optionsOfOther } from '../project/plan.js';
+import { type DescribedServer, invalidServer, type ProjectFile } from '../project/project-file.js';
+import { resolveOptions, restrictionsOf } from '../project/resolve-options.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
@@ -18,10 +22,6 @@ import { check, checkOptions } from '../runtime/checks.js';
 import { nextIteration } from '../runtime/event-loop.js';
 import { settingsFor } from '../server/config/given-settings.js';
 import { unref } from './linger.js';
-import { optionsOfOther } from './project/address-plan.js';
-import { Deployment } from './project/deployment.js';
-import { type DescribedServer, invalidServer, type ProjectFile } from './project/project-file.js';
-import { resolveOptions, restrictionsOf } from './project/resolve-options.js';
 import { prepareClock } from './skipping.js';
 
 /** A single server, or a `Deployment`. */

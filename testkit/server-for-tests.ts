@@ -6,6 +6,7 @@ import type { UseServerOptions } from '../api/testkit.js';
 import { Checkpoint } from '../in-process/checkpoint.js';
 import type { Clock, StartedServer, ValkeyServer } from '../in-process/index.js';
 import type { Reported } from '../in-process/report/recording.js';
+import { optionsOfOther } from '../project/plan.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import {
   defaultDescription,
@@ -15,7 +16,6 @@ import {
   warnOnce,
 } from './described-servers.js';
 import { unref } from './linger.js';
-import { optionsOfOther } from './project/address-plan.js';
 import { serversInUse, setServer, unsetServer } from './server-in-use.js';
 import { Suite } from './suite.js';
 

@@ -9,6 +9,7 @@
 import type * as Api from '../api/index.js';
 import { deleteRows, rowAt, type ServerRow } from '../in-process/connection/claimed-addresses.js';
 import type { ClientRoute, LocalServer, RouteTarget } from '../in-process/connection/route.js';
+import { Deployment } from '../in-process/deployment.js';
 import type { ValkeyServer } from '../in-process/index.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { type Address, addressKey } from '../redirect/address.js';
@@ -25,7 +26,6 @@ import {
   startImplicit,
 } from './described-servers.js';
 import { unref } from './linger.js';
-import { Deployment } from './project/deployment.js';
 
 /** `ending`: its tests are over, and its own hooks may still run. */
 export type Stage = 'declared' | 'running' | 'ending' | 'ended';

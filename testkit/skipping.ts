@@ -4,15 +4,15 @@ import { runInThisContext } from 'node:vm';
 import { testFile } from '../in-process/connection/test-file.js';
 import { tell } from '../in-process/report/failures.js';
 import { skipping } from '../in-process/start.js';
+import type { ProjectFile } from '../project/project-file.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
-import { type MochaContext, onMochaFile } from '../redirect/runners/mocha.js';
-import { atWorkerEnd, vitestWorker } from '../redirect/runners/vitest.js';
-import { runningFile } from '../redirect/skip/early-date.js';
-import { ServerTime } from '../redirect/skip/server-time.js';
-import { startSkipping } from '../redirect/skip/skipping-time.js';
-import type { ProjectFile } from './project/project-file.js';
+import { runningFile } from './skip/early-date.js';
+import { ServerTime } from './skip/server-time.js';
+import { startSkipping } from './skip/skipping-time.js';
+import { type MochaContext, onMochaFile } from './watchers/mocha.js';
+import { atWorkerEnd, vitestWorker } from './watchers/vitest.js';
 
 const IS_MAIN_REALM = runInThisContext('globalThis') === globalThis;
 

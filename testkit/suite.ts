@@ -17,12 +17,12 @@ import { tell } from '../in-process/report/failures.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { type Address, addressKey } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
-import type { SuiteSteps, TestRun } from '../redirect/runners/boundaries.js';
 import { check, type Requirement } from '../runtime/checks.js';
 import { loopIterations } from '../runtime/event-loop.js';
 import { linger } from './linger.js';
 import { type Stage, type SuiteInUse, serversInUse } from './server-in-use.js';
 import { prepareClock, suiteClock } from './skipping.js';
+import type { SuiteSteps, TestRun } from './watchers/boundaries.js';
 
 /** The server or cluster of a suite. */
 export interface Subject {

@@ -1,4 +1,4 @@
-/** The reports of the failed tests that use the servers of this realm: see redirect/runners/watcher.ts. */
+/** The reports of the failed tests that use the servers of this realm: see testkit/watchers/watcher.ts. */
 import { hasEventsSince } from '../in-process/report/excerpt.js';
 import { TestReports } from '../in-process/report/test-reports.js';
 import { addressGuard } from '../redirect/address-guard.js';

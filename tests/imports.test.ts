@@ -24,13 +24,14 @@ const DIRECTORIES = [
   ['cluster', 'protocol logic, without I/O', FORMATS],
   ['modules', 'the module API and built-in modules', [...FORMATS, 'cluster']],
   ['server', 'one running server', [...ENGINE, 'console/data']],
-  ['in-process', '`createServer`', [...ENGINE, 'console/data', 'server', 'redirect']],
+  ['project', "a project's files, and its plan", ['persistence', 'server/config', 'redirect']],
+  ['in-process', '`createServer`', [...ENGINE, 'console/data', 'server', 'redirect', 'project']],
   [
     'testkit',
     'the preset, runners and drop-ins',
-    ['persistence', 'server/config', 'redirect', 'in-process'],
+    ['persistence', 'server/config', 'redirect', 'project', 'in-process'],
   ],
-  ['cli', 'the programs', [...ENGINE, 'server', 'redirect', 'in-process', 'testkit/project']],
+  ['cli', 'the programs', [...ENGINE, 'server', 'redirect', 'project', 'in-process']],
   [
     'cli/client',
     '`valkey-ts cli`',
@@ -39,7 +40,7 @@ const DIRECTORIES = [
   [
     'cli/init',
     '`valkey-ts init`',
-    ['persistence', 'server/config', 'redirect', 'in-process', 'testkit/project'],
+    ['persistence', 'server/config', 'redirect', 'project', 'in-process'],
   ],
 ];
 const SHARED = DIRECTORIES.slice(0, 3).map(([name]) => name);

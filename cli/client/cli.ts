@@ -1,5 +1,7 @@
 /** `valkey-ts cli`: a client whose standard output and exit code are those of valkey-cli. It must not import the engine. */
+
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { type CliOptions, readOptions } from '../../protocol/client-arguments.js';
 import { quoted } from '../../protocol/split-words.js';
@@ -80,9 +82,10 @@ async function addressOf({ flags }: CliOptions): Promise<Address> {
   const address = path === undefined ? { host, port: Number(port) } : { host: path, port: 0 };
   if (runNamedIn(process.env.NODE_OPTIONS) === undefined) return address;
   // Under `exec`. Bun and Deno have not loaded the preload yet.
-  const { outside } = (await import('../../redirect/preload.js')).addressGuard;
+  const { redirectThread } = await import('../../redirect/redirector.js');
+  const outside = redirectThread(fileURLToPath(import.meta.url));
   const isDefault = !ADDRESS_FLAGS.some((flag) => flag in flags);
-  return (isDefault && outside?.substituteFor(address)) || address;
+  return (isDefault && outside.substituteFor(address)) || address;
 }
 
 async function requestOf({ command, flags }: CliOptions): Promise<readonly CliArgument[]> {

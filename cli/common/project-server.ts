@@ -1,6 +1,16 @@
 /** Where `valkey-ts cli` connects without an address: to the first server of the project, with its login. */
 import { dirname, join } from 'node:path';
-import { PROJECT_FILE, parentsOf } from '../../persistence/project/env-paths.js';
+import { developmentDirectory, lastUp, runningUp, upAt } from '../../project/development.js';
+import { PROJECT_FILE, parentsOf } from '../../project/directories.js';
+import { EnvFiles } from '../../project/env-files.js';
+import { planAddresses } from '../../project/plan.js';
+import { namedIn, realIn } from '../../project/point-variables.js';
+import {
+  type DescribedServer,
+  findProjectFile,
+  NO_FILE,
+  type ProjectFile,
+} from '../../project/project-file.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { type CliOptions, passwordOf } from '../../protocol/client-arguments.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
@@ -10,21 +20,6 @@ import { runNamedIn } from '../../redirect/node-options.js';
 import { inheritedRoutes, ROUTES_VARIABLE } from '../../redirect/routes.js';
 import type { Env } from '../../redirect/variables.js';
 import { isThere, orElse } from '../../runtime/probes.js';
-import { planAddresses } from '../../testkit/project/address-plan.js';
-import {
-  developmentDirectory,
-  lastUp,
-  runningUp,
-  upAt,
-} from '../../testkit/project/development.js';
-import { EnvFiles } from '../../testkit/project/env-files.js';
-import { namedIn, realIn } from '../../testkit/project/point-variables.js';
-import {
-  type DescribedServer,
-  findProjectFile,
-  NO_FILE,
-  type ProjectFile,
-} from '../../testkit/project/project-file.js';
 
 type Flags = CliOptions['flags'];
 

@@ -5,13 +5,13 @@ import { planIn, planWith } from '../../in-process/plan-settings.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { takeLock } from '../../persistence/system-lock.js';
 import { readTextFile } from '../../persistence/text-file.js';
+import { hasData } from '../../project/data-directory.js';
+import { isOfUp, writeRecord } from '../../project/development.js';
 import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { addressKey } from '../../redirect/address.js';
 import { isUsualVariable } from '../../redirect/variables.js';
 import { isThere, orElse } from '../../runtime/probes.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
-import { hasData } from '../../testkit/project/data-directory.js';
-import { isOfUp, writeRecord } from '../../testkit/project/development.js';
 import type { ExecArguments } from './arguments.js';
 import { shellQuoted } from './node-wrapper.js';
 import {

@@ -3,6 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reportFolder } from '../../in-process/report/failures.js';
+import { derivedNames } from '../../project/file-variables.js';
+import { pointVariables } from '../../project/point-variables.js';
+import { RESTRICTIONS } from '../../project/resolve-options.js';
 import { additionsTo } from '../../redirect/additions.js';
 import { type Address, addressKey, distinct, loopbackAt } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
@@ -17,9 +20,6 @@ import {
 import { preferWrapper, startedDirectory, writeVariables } from '../../redirect/run-directory.js';
 import { DEFAULT_ADDRESS, isUsualVariable, pickVariables } from '../../redirect/variables.js';
 import { IS_EXECUTABLE, ownPath, readOwnFile } from '../../runtime/own-files.js';
-import { derivedNames } from '../../testkit/project/file-variables.js';
-import { pointVariables } from '../../testkit/project/point-variables.js';
-import { RESTRICTIONS } from '../../testkit/project/resolve-options.js';
 import type { ExecArguments } from './arguments.js';
 import { writeNodeWrapper } from './node-wrapper.js';
 import { addPrograms } from './programs.js';

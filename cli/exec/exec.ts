@@ -10,6 +10,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
+import {
+  becomeOwner,
+  developmentDirectory,
+  rejectOlderUp,
+  type UpRecord,
+} from '../../project/development.js';
+import type { DescribedServer, ProjectFile } from '../../project/project-file.js';
+import { checkDisputes } from '../../project/run-variables.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { acceptTestMessages } from '../../redirect/test-messages.js';
 import { addressesIn, invalidVariable, isUsualVariable } from '../../redirect/variables.js';
@@ -17,28 +25,8 @@ import { acceptRequests } from '../../redirect/worker-servers.js';
 import { orElse } from '../../runtime/probes.js';
 import { FatalConfigError } from '../../server/config/file.js';
 import { settingsFor } from '../../server/config/given-settings.js';
-import {
-  becomeOwner,
-  developmentDirectory,
-  rejectOlderUp,
-  type UpRecord,
-} from '../../testkit/project/development.js';
-import type { DescribedServer, ProjectFile } from '../../testkit/project/project-file.js';
 import type { Runner } from '../common/switches.js';
-import { type ExecArguments, readArguments } from './arguments.js';
-import { detach, down, settledUp, status } from './background.js';
-import { runCommand } from './command.js';
-import { lockPlaces, placeData } from './data-places.js';
-import { EarlySockets } from './early-sockets.js';
-import { environmentFor, routesOf, type ServedPorts } from './environment.js';
-import { explanationOf } from './explain.js';
-import { Interrupts } from './interrupts.js';
-import { declaresEdit } from './owners.js';
-import { type PlannedServer, planRun, type RunPlan } from './run-plan.js';
-import { RunServers } from './run-servers.js';
-import { checkDisputes } from './run-variables.js';
-import { needsEngine } from './setup.js';
-import { checkAddresses } from './sockets.js';
+import { detach, down, settledUp, status } from '../up/background.js';
 import {
   announce,
   attend,
@@ -49,7 +37,19 @@ import {
   settingsOf,
   untilStopped,
   withDevelopmentDirectory,
-} from './up.js';
+} from '../up/record.js';
+import { type ExecArguments, readArguments } from './arguments.js';
+import { runCommand } from './command.js';
+import { lockPlaces, placeData } from './data-places.js';
+import { EarlySockets } from './early-sockets.js';
+import { environmentFor, routesOf, type ServedPorts } from './environment.js';
+import { explanationOf } from './explain.js';
+import { Interrupts } from './interrupts.js';
+import { declaresEdit } from './owners.js';
+import { type PlannedServer, planRun, type RunPlan } from './run-plan.js';
+import { RunServers } from './run-servers.js';
+import { needsEngine } from './setup.js';
+import { checkAddresses } from './sockets.js';
 
 /** What must be undone if a run fails to start. */
 interface Cleanup {

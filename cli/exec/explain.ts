@@ -1,9 +1,9 @@
 /** `--explain`: the plan of a run as text. It shows addresses, and no other part of a value, which could be a password. */
 import { relative } from 'node:path';
+import { isListedIn, namedIn, pointVariables } from '../../project/point-variables.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import type { ServerId } from '../../redirect/routes.js';
 import { addressesIn, type Env, type NamedAddress, namesOf } from '../../redirect/variables.js';
-import { isListedIn, namedIn, pointVariables } from '../../testkit/project/point-variables.js';
 import type { RunPlan } from './run-plan.js';
 import { hasNodes } from './setup.js';
 

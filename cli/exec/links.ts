@@ -1,11 +1,11 @@
 /** Keeps MIGRATE, REPLICAOF and the Sentinels of `valkey-ts exec` away from real servers, as the preload does for clients. */
 
+import type { ProjectFile } from '../../project/project-file.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
 import { connectError } from '../../redirect/connect-error.js';
 import { howToAllow, isAllowed } from '../../redirect/routing.js';
 import { appendEvent, startedDirectory } from '../../redirect/run-directory.js';
-import type { ProjectFile } from '../../testkit/project/project-file.js';
 import type { ExecSetup } from './setup.js';
 
 /** @returns `StartupPlan.refusalOfLink`. The primary in the server's own settings needs no entry in `allow`. */

@@ -1,10 +1,11 @@
 /** Decides which addresses get real sockets under `valkey-ts exec --listen`, and which node has which port. */
-import { DEFAULT_SHARDS } from '../../in-process/data-options.js';
+
+import type { ListedPorts } from '../../in-process/deployment.js';
+import { DEFAULT_SHARDS } from '../../project/data-options.js';
+import { addressesOf } from '../../project/project-file.js';
 import { type Address, distinct, localPorts } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import type { ServedAddress } from '../../redirect/routes.js';
-import type { ListedPorts } from '../../testkit/project/deployment.js';
-import { addressesOf } from '../../testkit/project/project-file.js';
 import type { ExecSetup } from './setup.js';
 
 export interface ListenPlan extends ListedPorts {

@@ -1,22 +1,22 @@
 /** Plans one run: its servers, the addresses of each, and their sockets. Nothing is opened. */
 import { dirname } from 'node:path';
-import { type Address, addressKey, isLocalhost } from '../../redirect/address.js';
-import { isLocal } from '../../redirect/local-servers.js';
-import type { ServedAddress, ServerId } from '../../redirect/routes.js';
-import { DATA_NAMES } from '../../server/config/file-path.js';
-import { optionsOfOther, planAddresses } from '../../testkit/project/address-plan.js';
-import { besideUp } from '../../testkit/project/beside-up.js';
-import { developmentDirectory } from '../../testkit/project/development.js';
-import { EnvFiles } from '../../testkit/project/env-files.js';
+import { besideUp } from '../../project/beside-up.js';
+import { developmentDirectory } from '../../project/development.js';
+import { EnvFiles } from '../../project/env-files.js';
+import { optionsOfOther, planAddresses } from '../../project/plan.js';
 import {
   type DescribedServer,
   findProjectFile,
   NO_FILE,
   type ProjectFile,
-} from '../../testkit/project/project-file.js';
+} from '../../project/project-file.js';
+import { type RunVariables, variablesFor } from '../../project/run-variables.js';
+import { type Address, addressKey, isLocalhost } from '../../redirect/address.js';
+import { isLocal } from '../../redirect/local-servers.js';
+import type { ServedAddress, ServerId } from '../../redirect/routes.js';
+import { DATA_NAMES } from '../../server/config/file-path.js';
 import type { ExecArguments } from './arguments.js';
 import { type ListenPlan, listenPlanFor } from './listen-plan.js';
-import { type RunVariables, variablesFor } from './run-variables.js';
 import {
   checkIsolation,
   type ExecSetup,

@@ -1,7 +1,9 @@
 /** Starts and stops the servers of `valkey-ts exec`. They run in its own process, so none can outlive it. */
 
+import { Deployment } from '../../in-process/deployment.js';
 import type { ValkeyServer } from '../../in-process/index.js';
 import { planOf } from '../../in-process/plan.js';
+import { storePrimary } from '../../in-process/roles.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
 import { type Address, addressKey, formatAddress, hostKey } from '../../redirect/address.js';
 import { ipsOf } from '../../redirect/local-servers.js';
@@ -16,8 +18,6 @@ import { importModules } from '../../server/modules/startup.js';
 import { bindAddress } from '../../server/network/bind-addresses.js';
 import { openUnixSocket } from '../../server/network/open-ports.js';
 import type { StartupPlan } from '../../server/startup/plan.js';
-import { Deployment } from '../../testkit/project/deployment.js';
-import { storePrimary } from '../../testkit/project/roles.js';
 import { provideModuleApi } from '../common/module-api.js';
 import { makeLog } from '../common/program-log.js';
 import type { ExecArguments } from './arguments.js';

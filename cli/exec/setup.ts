@@ -3,22 +3,22 @@
 import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { ClusterOptions, ServerOptions } from '../../api/index.js';
-import { DEFAULT_SHARDS, TOPOLOGY_OPTIONS } from '../../in-process/data-options.js';
 import {
   type PlannedSettings,
   planIn,
   planWith,
   settingsOf,
 } from '../../in-process/plan-settings.js';
+import { DEFAULT_SHARDS, TOPOLOGY_OPTIONS } from '../../project/data-options.js';
+import { isOfUp } from '../../project/development.js';
+import { type DescribedServer, invalidServer } from '../../project/project-file.js';
+import type { RunVariables } from '../../project/run-variables.js';
 import type { UrlLogin } from '../../protocol/connection.js';
 import { type Address, isLocalhost } from '../../redirect/address.js';
 import { checkOptions } from '../../runtime/checks.js';
 import type { Config } from '../../server/config/config.js';
 import type { ParameterName } from '../../server/config/parameters/table.js';
-import { isOfUp } from '../../testkit/project/development.js';
-import { type DescribedServer, invalidServer } from '../../testkit/project/project-file.js';
 import type { ExecArguments } from './arguments.js';
-import type { RunVariables } from './run-variables.js';
 
 /** Parameters that only the first server gets from the command line. */
 const ADDRESS = /^((tls-|http-)?port|unixsocket)$/;

@@ -3,6 +3,7 @@ import { lookup } from 'node:dns';
 import { once } from 'node:events';
 import net from 'node:net';
 import { dirname } from 'node:path';
+import { developmentDirectory, upAt } from '../../project/development.js';
 import {
   type Address,
   addressKey,
@@ -24,7 +25,6 @@ import { SystemClock } from '../../runtime/clock.js';
 import { isOwnAddress } from '../../runtime/listen.js';
 import { codeOf } from '../../runtime/thrown.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../server/network/bind-addresses.js';
-import { developmentDirectory, upAt } from '../../testkit/project/development.js';
 import { shellQuoted } from './node-wrapper.js';
 
 const PROBE_TIMEOUT_MS = 1000;

@@ -1,13 +1,13 @@
 /** Finds the services of a Compose project: in its files, and in those that they include or extend. */
 import { basename, delimiter, dirname, resolve } from 'node:path';
+import { EnvFiles } from '../../project/env-files.js';
 import {
   type ComposeVariables,
   interpolate,
   type OutsideValue,
   readEnvFile,
-} from '../../persistence/project/env-syntax.js';
-import { isFile, readSmallFile, resetTextCount } from '../../persistence/project/small-files.js';
-import { EnvFiles } from '../../testkit/project/env-files.js';
+} from '../../project/env-syntax.js';
+import { isFile, readSmallFile, resetTextCount } from '../../project/small-files.js';
 import { type ComposeScope, ComposeService, type Scoped } from './service.js';
 import { workflowServices } from './workflow.js';
 import { asList, asMap, REPLACES, readYamlDocuments, type YamlMap } from './yaml-file.js';

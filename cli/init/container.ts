@@ -1,10 +1,10 @@
 /** Works out which commands the container of a service would run, and which files they would see. */
 import { join, posix, relative, sep } from 'node:path';
 import { quote } from 'shell-quote';
-import { interpolate, UNKNOWN } from '../../persistence/project/env-syntax.js';
-import { countText, isFile, MAX_BYTES } from '../../persistence/project/small-files.js';
+import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
+import { imageParts, serverImage } from '../../project/images.js';
+import { countText, isFile, MAX_BYTES } from '../../project/small-files.js';
 import { expandGlob, isPathMatch } from '../../server/config/path-glob.js';
-import { imageParts, serverImage } from '../../testkit/project/images.js';
 import { readDockerfile } from './dockerfile.js';
 import type { ComposeService, Mount } from './service.js';
 import {

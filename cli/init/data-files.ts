@@ -1,11 +1,11 @@
 /** Names the data that the container of a server would have, because the project file has none of it. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, posix, relative, sep } from 'node:path';
-import { isFile } from '../../persistence/project/small-files.js';
+import { imageParts, isWithin } from '../../project/images.js';
+import { isFile } from '../../project/small-files.js';
 import { orElse } from '../../runtime/probes.js';
 import { Config } from '../../server/config/config.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
-import { imageParts, isWithin } from '../../testkit/project/images.js';
 import { DATA_FILE } from './container.js';
 import { valuesOf } from './directives.js';
 import type { ComposeNode } from './nodes.js';

@@ -1,12 +1,12 @@
 /** Collects the configuration of a container's server: from its image's variables, its files and its arguments. */
 import { posix } from 'node:path';
-import { countText } from '../../persistence/project/small-files.js';
 import { aclLineWords, contentLines } from '../../persistence/text-file.js';
+import { countText } from '../../project/small-files.js';
+import { asHashRule } from '../../project/value-sources.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { lineWords } from '../../protocol/split-words.js';
 import { readCommandLine } from '../../server/config/command-line.js';
 import { parameterNamed } from '../../server/config/parameters/table.js';
-import { asHashRule } from '../../testkit/project/value-sources.js';
 import type { ServiceContainer } from './container.js';
 import { type ConfigLine, imageSettings } from './image-settings.js';
 import { CHECK_SETTINGS, plainWords } from './shell.js';

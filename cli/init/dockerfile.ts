@@ -1,8 +1,8 @@
 /** Reads what the Dockerfile of a service adds to its base image. */
 import { existsSync } from 'node:fs';
 import { basename, posix, resolve } from 'node:path';
-import { interpolate } from '../../persistence/project/env-syntax.js';
-import { isFile } from '../../persistence/project/small-files.js';
+import { interpolate } from '../../project/env-syntax.js';
+import { isFile } from '../../project/small-files.js';
 import { expandGlob } from '../../server/config/path-glob.js';
 import type { ComposeService, Mount } from './service.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';

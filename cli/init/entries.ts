@@ -1,9 +1,9 @@
 /** Describes groups of nodes as the servers of `valkey-ts.config.json`. */
 import { isDeepStrictEqual } from 'node:util';
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
+import { sentinelCount } from '../../project/project-file.js';
 import { addressKey, hostKey, readAddress } from '../../redirect/address.js';
 import { DEFAULT_ADDRESS } from '../../redirect/variables.js';
-import { sentinelCount } from '../../testkit/project/project-file.js';
 import { valuesOf } from './directives.js';
 import type { ComposeNode } from './nodes.js';
 import { type NodeSettings, settingsOf } from './settings.js';

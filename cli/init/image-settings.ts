@@ -1,7 +1,7 @@
 /** What the start scripts of Bitnami's images and of Redis Stack add to the arguments of their server. */
 
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
-import { imageParts } from '../../testkit/project/images.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
+import { imageParts } from '../../project/images.js';
 import type { ServiceContainer } from './container.js';
 import { plainWords } from './shell.js';
 

@@ -1,7 +1,7 @@
 /** What `init` suggests: other files to read, and the command that runs the project's tests. */
 import { readdirSync } from 'node:fs';
 import { dirname, join, posix, resolve } from 'node:path';
-import { isFile, readSmallFile, resetTextCount } from '../../persistence/project/small-files.js';
+import { isFile, readSmallFile, resetTextCount } from '../../project/small-files.js';
 import { IS_EXECUTABLE } from '../../runtime/own-files.js';
 import { orElse } from '../../runtime/probes.js';
 import { ComposeProject } from './compose-project.js';

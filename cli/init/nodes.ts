@@ -1,13 +1,8 @@
 /** Finds the server processes in the containers of a project. */
 import { posix } from 'node:path';
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
+import { imageParts, type ServerImage, serverImage, unknownVersion } from '../../project/images.js';
 import { DEFAULT_PORT } from '../../redirect/address.js';
-import {
-  imageParts,
-  type ServerImage,
-  serverImage,
-  unknownVersion,
-} from '../../testkit/project/images.js';
 import { type ServiceContainer, WRAPPER } from './container.js';
 import { linesOf, valuesOf } from './directives.js';
 import type { ConfigLine } from './image-settings.js';

@@ -1,5 +1,5 @@
 /** Keeps the variables of a published port in the project file, so that each checkout can choose its own port. */
-import { interpolate } from '../../persistence/project/env-syntax.js';
+import { interpolate } from '../../project/env-syntax.js';
 import type { ComposeProject } from './compose-project.js';
 import { replicaTarget, type ServerEntry } from './entries.js';
 import type { ComposeNode } from './nodes.js';

@@ -1,6 +1,6 @@
 /** The ports that a service publishes on the host. */
 import { isIPv4 } from 'node:net';
-import { countText } from '../../persistence/project/small-files.js';
+import { countText } from '../../project/small-files.js';
 import { hostKey } from '../../redirect/address.js';
 import type { ComposeService, PortText } from './service.js';
 

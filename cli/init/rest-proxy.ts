@@ -1,6 +1,6 @@
 /** Translates Upstash's proxy, serverless-redis-http, into the REST settings of the servers behind it. */
 import { unescape as decodeUrl } from 'node:querystring';
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
 import { DEFAULT_PORT, hostKey } from '../../redirect/address.js';
 import { REST_WORD } from '../../server/config/parameters/composite.js';
 import type { ServiceContainer } from './container.js';

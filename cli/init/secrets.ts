@@ -3,8 +3,7 @@
  * file has its text. The rest becomes a source that gives the same value, or else a new variable.
  */
 import { relative, resolve, sep } from 'node:path';
-import type { OutsideValue } from '../../persistence/project/env-syntax.js';
-import { orElse } from '../../runtime/probes.js';
+import type { OutsideValue } from '../../project/env-syntax.js';
 import {
   asOneWord,
   SourceReader,
@@ -12,7 +11,8 @@ import {
   type TextSelector,
   type ValuePart,
   type ValueSource,
-} from '../../testkit/project/value-sources.js';
+} from '../../project/value-sources.js';
+import { orElse } from '../../runtime/probes.js';
 import type { ComposeProject } from './compose-project.js';
 import type { ServiceContainer } from './container.js';
 import type { ServerEntry } from './entries.js';

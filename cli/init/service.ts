@@ -6,8 +6,8 @@ import {
   interpolate,
   type OutsideValue,
   readEnvFile,
-} from '../../persistence/project/env-syntax.js';
-import { isFile, readSmallFile } from '../../persistence/project/small-files.js';
+} from '../../project/env-syntax.js';
+import { isFile, readSmallFile } from '../../project/small-files.js';
 import { composeWords } from './shell.js';
 import { asList, asMap, REPLACES, type YamlMap } from './yaml-file.js';
 

@@ -2,7 +2,8 @@
 
 import type { ServerOptions } from '../../api/index.js';
 import { createServer } from '../../in-process/index.js';
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
+import { asOneWord } from '../../project/value-sources.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { Config } from '../../server/config/config.js';
 import { parameterWords } from '../../server/config/file.js';
@@ -14,7 +15,6 @@ import {
   parameterNamed,
 } from '../../server/config/parameters/table.js';
 import { OF_REDIS, translated } from '../../server/config/redis-settings.js';
-import { asOneWord } from '../../testkit/project/value-sources.js';
 import type { ComposeNode } from './nodes.js';
 
 export interface NodeSettings {

@@ -1,7 +1,7 @@
 /** Splits commands and shell scripts into words. Nothing is run. */
 import { type ParseEntry, parse } from 'shell-quote';
-import { interpolate, UNKNOWN } from '../../persistence/project/env-syntax.js';
-import { countText } from '../../persistence/project/small-files.js';
+import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
+import { countText } from '../../project/small-files.js';
 
 /** Ends a note on something that may change any setting. */
 export const CHECK_SETTINGS = 'so check requirepass, port and its other settings';

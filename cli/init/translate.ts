@@ -1,6 +1,6 @@
 /** Translates a Compose project into the text of `valkey-ts.config.json`, and a report. */
 
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
 import { orElse } from '../../runtime/probes.js';
 import { ComposeProject } from './compose-project.js';
 import { ServiceContainer } from './container.js';

@@ -1,7 +1,7 @@
 /** Rewrites the `services` of a GitHub workflow as those of a Compose file. */
 
-import { UNKNOWN } from '../../persistence/project/env-syntax.js';
-import { countText } from '../../persistence/project/small-files.js';
+import { UNKNOWN } from '../../project/env-syntax.js';
+import { countText } from '../../project/small-files.js';
 import { CHECK_SETTINGS, splitCommand } from './shell.js';
 import { asList, asMap, type YamlMap } from './yaml-file.js';
 

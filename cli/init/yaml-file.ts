@@ -11,7 +11,7 @@ import {
   parseAllDocuments,
   visit,
 } from 'yaml';
-import { unreadable } from '../../persistence/project/small-files.js';
+import { unreadable } from '../../project/small-files.js';
 import { isPlainObject } from '../../runtime/checks.js';
 
 export type YamlMap = Readonly<Record<string, unknown>>;

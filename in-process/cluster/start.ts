@@ -2,10 +2,10 @@
 
 import type * as Api from '../../api/index.js';
 import type { ClusterOptions } from '../../api/index.js';
+import { DEFAULT_SHARDS } from '../../project/data-options.js';
 import type { Clock } from '../../runtime/clock.js';
 import { settingsOfNode } from '../../server/startup/nodes.js';
 import type { StartupPlan } from '../../server/startup/plan.js';
-import { DEFAULT_SHARDS } from '../data-options.js';
 import { LocalNetwork } from '../network/local-network.js';
 import { planIn, planWith } from '../plan-settings.js';
 import { checkLayout } from '../storage.js';

@@ -1,12 +1,8 @@
 /** The values in the `.env` files of the project. A test may have loaded any of them, also without `process.env`. */
 import { statSync } from 'node:fs';
-import {
-  directoriesOf,
-  envFilesIn,
-  subdirectoriesOf,
-} from '../../persistence/project/env-paths.js';
-import { type OutsideValue, readEnvFile } from '../../persistence/project/env-syntax.js';
-import { MAX_BYTES, readSmallFile, resetTextCount } from '../../persistence/project/small-files.js';
+import { directoriesOf, envFilesIn, subdirectoriesOf } from '../../project/directories.js';
+import { type OutsideValue, readEnvFile } from '../../project/env-syntax.js';
+import { MAX_BYTES, readSmallFile, resetTextCount } from '../../project/small-files.js';
 import { orElse } from '../../runtime/probes.js';
 
 export type Variable = readonly [name: string, value: string];

@@ -4,8 +4,8 @@ import { dirname, isAbsolute, posix, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { ContainerMount } from '../../api/testcontainers.js';
 import { PrivateDisk } from '../../in-process/private-disk.js';
+import { isWithin } from '../../project/images.js';
 import { isBytes } from '../../runtime/checks.js';
-import { isWithin } from '../project/images.js';
 import { type ContainerDefinition, unsupported } from './definition.js';
 
 /** The directory of the images' volume. */

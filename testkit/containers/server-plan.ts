@@ -3,6 +3,7 @@
 import type { StartupPlan } from '../../in-process/plan.js';
 import { planOfFile } from '../../in-process/plan.js';
 import { readTextFile } from '../../persistence/text-file.js';
+import { imageParts, isUsualTag, type ServerImage, serverImage } from '../../project/images.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { DEFAULT_PORT } from '../../redirect/address.js';
 import { VERSION } from '../../runtime/version.js';
@@ -10,7 +11,6 @@ import { Config } from '../../server/config/config.js';
 import { loadConfiguration } from '../../server/config/file.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
 import { builtInNamed } from '../../server/config/module-names.js';
-import { imageParts, isUsualTag, type ServerImage, serverImage } from '../project/images.js';
 import { type ContainerDefinition, unsupported } from './definition.js';
 import type { ContainerFiles } from './files.js';
 

@@ -1,8 +1,8 @@
 /** Guards this thread and its descendants. Each entry point for tests loads it, before the library. */
-import { prepareDate } from '../../redirect/skip/early-date.js';
+import { prepareDate } from '../skip/early-date.js';
 import { requireOnce } from './main-realm.js';
 
-type PreloadModule = typeof import('../../redirect/preload.js');
+type PreloadModule = typeof import('./preload.js');
 type ProjectModule = typeof import('./project.js');
 type LibraryModule = typeof import('./library.js');
 type ReportsModule = typeof import('../test-reports.js');

@@ -1,6 +1,17 @@
 /** What the guard and the preset need to know of the project. Node's own `require` loads this file once for a thread. */
 
-import { A_CLOCK_NAME } from '../../in-process/data-options.js';
+import { besideUp } from '../../project/beside-up.js';
+import { A_CLOCK_NAME } from '../../project/data-options.js';
+import { EnvFiles } from '../../project/env-files.js';
+import {
+  derivedNames,
+  type ProjectVariables,
+  projectVariables,
+  variablesAt,
+} from '../../project/file-variables.js';
+import { planAddresses } from '../../project/plan.js';
+import { namedIn, pointVariables, realIn, unsetIn } from '../../project/point-variables.js';
+import { findProjectFile, NO_FILE } from '../../project/project-file.js';
 import type { GuardedProject } from '../../redirect/address-guard.js';
 import { isLocal, mayBeTaken } from '../../redirect/local-servers.js';
 import {
@@ -10,17 +21,6 @@ import {
   isUsualVariable,
   optionalLogins,
 } from '../../redirect/variables.js';
-import { planAddresses } from '../project/address-plan.js';
-import { besideUp } from '../project/beside-up.js';
-import { EnvFiles } from '../project/env-files.js';
-import {
-  derivedNames,
-  type ProjectVariables,
-  projectVariables,
-  variablesAt,
-} from '../project/file-variables.js';
-import { namedIn, pointVariables, realIn, unsetIn } from '../project/point-variables.js';
-import { findProjectFile, NO_FILE } from '../project/project-file.js';
 
 export const FOR_PRESET = {
   A_CLOCK_NAME,

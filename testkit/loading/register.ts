@@ -1,15 +1,15 @@
 /** `valkey-ts/register`, the preset. It loads the library at the first connection to an address that it serves. */
 
 import type { ValkeyServer } from '../../in-process/index.js';
+import type { ProjectFile } from '../../project/project-file.js';
 import type { UrlLogin } from '../../protocol/connection.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import type { Outside, Preset, PresetService } from '../../redirect/address-guard.js';
 import type { Row } from '../../redirect/address-table.js';
 import { type Routes, type ServedAddress, type ServerId, workerId } from '../../redirect/routes.js';
-import { afterNodeTests } from '../../redirect/runners/node-test.js';
 import type { Env, NamedAddress } from '../../redirect/variables.js';
 import { EMULATE_VALUES } from '../../server/config/parameters/emulate.js';
-import type { ProjectFile } from '../project/project-file.js';
+import { afterNodeTests } from '../watchers/node-test.js';
 import { watchFileEnd } from './file-end.js';
 import { isLibraryLoaded, library } from './library.js';
 import { IS_MAIN_REALM, requireOnce } from './main-realm.js';

@@ -1,6 +1,7 @@
 /** The hooks for runners that have `beforeAll`, `beforeEach`, `afterEach` and `afterAll`. */
-import type { Hooks, TestRun } from '../../redirect/runners/boundaries.js';
+
 import type { Suite } from '../suite.js';
+import type { Hooks, TestRun } from '../watchers/boundaries.js';
 
 type Names = readonly [beforeAll: string, beforeEach: string, afterAll: string];
 

@@ -2,9 +2,10 @@
  * For jest, and other test runners with the same global hooks: `const tests = useServer()`, then `tests.server` in each
  * test.
  */
-import { addJestHooks, circusState } from '../../redirect/runners/jest.js';
-import { vitestWorker } from '../../redirect/runners/vitest.js';
+
 import { type AddHooks, helpersFor } from '../helpers.js';
+import { addJestHooks, circusState } from '../watchers/jest.js';
+import { vitestWorker } from '../watchers/vitest.js';
 import { addPlainHooks, globalHooks } from './hooks.js';
 import { hookIntoVitest } from './vitest-hooks.js';
 

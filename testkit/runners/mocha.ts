@@ -1,7 +1,7 @@
 /** For mocha: `const tests = useServer()`, then `tests.server` in each test. */
 import { addressGuard } from '../../redirect/address-guard.js';
-import { addMochaHooks } from '../../redirect/runners/mocha.js';
 import { helpersFor } from '../helpers.js';
+import { addMochaHooks } from '../watchers/mocha.js';
 import { globalHooks } from './hooks.js';
 
 export const { useCluster, useServer } = helpersFor((suite) => {

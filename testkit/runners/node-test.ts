@@ -1,10 +1,10 @@
 /** For `node:test`: `const tests = useServer()`, then `tests.server` in each test. */
 import * as runner from 'node:test';
-import { loadingFile } from '../../redirect/runners/boundaries.js';
-import { addNodeHooks, afterNodeTests } from '../../redirect/runners/node-test.js';
 import { warnOnce } from '../described-servers.js';
 import { helpersFor } from '../helpers.js';
 import { serversInUse } from '../server-in-use.js';
+import { loadingFile } from '../watchers/boundaries.js';
+import { addNodeHooks, afterNodeTests } from '../watchers/node-test.js';
 
 const hooks = { afterAll: runner.after, beforeAll: runner.before, beforeEach: runner.beforeEach };
 const ROOT = '<root>';

@@ -1,10 +1,6 @@
 /** The functions of test runners that this package uses. The runners are installed by the user. */
 declare module 'vitest' {
-  export const {
-    afterAll,
-    beforeAll,
-    beforeEach,
-  }: import('../../redirect/runners/boundaries.js').Hooks;
+  export const { afterAll, beforeAll, beforeEach }: import('../watchers/boundaries.js').Hooks;
 }
 
 declare module 'bun:test' {
@@ -13,7 +9,7 @@ declare module 'bun:test' {
     afterEach,
     beforeAll,
     beforeEach,
-  }: Required<import('../../redirect/runners/boundaries.js').Hooks>;
+  }: Required<import('../watchers/boundaries.js').Hooks>;
   /** Older versions of Bun lack it. */
   export const onTestFinished: ((hook: () => void) => void) | undefined;
 }

@@ -1,7 +1,7 @@
 /** The names of the servers that `init` writes, and the variables in their ports. */
 import t from 'tap';
+import { findProjectFile } from '../../project/project-file.js';
 import { addressKey } from '../../redirect/address.js';
-import { findProjectFile } from '../../testkit/project/project-file.js';
 import { local, redis, translated } from '../helpers/compose.js';
 
 const db = (port: unknown, more = {}) => ({ db: { image: 'redis', ports: [port], ...more } });

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { interpolate } from '../../persistence/project/env-syntax.js';
-import { resetTextCount } from '../../persistence/project/small-files.js';
+import { interpolate } from '../../project/env-syntax.js';
+import { resetTextCount } from '../../project/small-files.js';
 import { local, redis, translated } from '../helpers/compose.js';
 
 const INVALID = { isInvalid: true };

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { runningUp } from '../../testkit/project/development.js';
+import { runningUp } from '../../project/development.js';
 import { freePort, freePorts } from '../helpers/ports.js';
 import { exec, needsOwnNetwork, OWN_NETWORK, project, VALKEY_TS } from '../helpers/project.js';
 

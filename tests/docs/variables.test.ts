@@ -18,7 +18,7 @@ const INTERNAL = [
 const variablesIn = (text) => [...new Set(text.match(/\bVALKEY_TS_\w+/g))].sort();
 
 t.test('docs/running.md lists the environment variables that the server reads', async (t) => {
-  const files = ['cli', 'in-process', 'redirect', 'runtime', 'server', 'testkit']
+  const files = ['cli', 'in-process', 'project', 'redirect', 'runtime', 'server', 'testkit']
     .flatMap((top) =>
       readdirSync(join(ROOT, top), { recursive: true }).map((one) => join(top, one)),
     )

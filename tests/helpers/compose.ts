@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path';
 import type { Test } from 'tap';
 import { ComposeProject } from '../../cli/init/compose-project.js';
 import { translate } from '../../cli/init/translate.js';
+import { EnvFiles } from '../../project/env-files.js';
+import { planAddresses } from '../../project/plan.js';
+import { addressesOf, findProjectFile } from '../../project/project-file.js';
 import { addressKey } from '../../redirect/address.js';
-import { planAddresses } from '../../testkit/project/address-plan.js';
-import { EnvFiles } from '../../testkit/project/env-files.js';
-import { addressesOf, findProjectFile } from '../../testkit/project/project-file.js';
 import { temporaryFolder } from './program.js';
 
 export interface Fixture {

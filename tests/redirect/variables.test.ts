@@ -1,6 +1,6 @@
 import t from 'tap';
+import { pointVariables, unsetIn } from '../../project/point-variables.js';
 import { addressesIn } from '../../redirect/variables.js';
-import { pointVariables, unsetIn } from '../../testkit/project/point-variables.js';
 
 const SERVER = { host: '127.0.0.1', port: 5 };
 const REST = { host: '127.0.0.1', port: 8 };

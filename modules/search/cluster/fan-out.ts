@@ -68,7 +68,7 @@ export function* packAnswer<Item>(
   { items, passed, total }: ShardAnswer<Item>,
   heap: HeapGuard,
 ): Steps<string[]> {
-  const head = JSON.stringify({ total, passed, hasScores: split.hasScores });
+  const head = JSON.stringify({ total, passed });
   return [head, ...(yield* packItems(split, items, heap))];
 }
 

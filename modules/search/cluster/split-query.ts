@@ -56,8 +56,6 @@ interface Packing<Item> {
 export interface SplitQuery<Item, Result> extends Packing<Item> {
   readonly kind: SplitKind;
   readonly query: Pick<Query, 'timeoutMs' | 'allowsSomeShards'>;
-  /** Whether its rows have the column of ADDSCORES, which a node of 1.0.0 wants confirmed. */
-  readonly hasScores?: boolean;
   readonly wantedParts?: WantedParts;
 
   run(scope: QueryScope): CpuSteps<ShardResult<Item>>;
@@ -208,7 +206,6 @@ export function splitAggregate(
   return {
     kind: 'AGGREGATE',
     query,
-    hasScores: plan.hasScores,
 
     *run(scope) {
       const grouping = new Pipeline(stages, heap);

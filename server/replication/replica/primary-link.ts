@@ -42,7 +42,7 @@ export interface PrimaryLinkParts {
   readonly replication: Replication;
   readonly fullSync: FullSyncReceiver;
   readonly missingData: MissingData;
-  readonly rdbSave: { readonly ownership: { followRole(): void } };
+  readonly rdbSave: { readonly ownership: { linkIsUp(): void } };
   readonly loading: Pick<Loading, 'isOfRedis' | 'position'>;
   /** The remaining parts are constructed after this one. */
   readonly failover: { readonly state: string; answered(hasTakenOver: boolean): void };
