@@ -13,6 +13,7 @@ export declare const mochaHooks: object;
  * is one. Otherwise it is this test file's own server, which starts on demand, follows fake timers, and has a `url` for
  * clients in other processes.
  *
- * @throws {Error} After `tests.stop()`.
+ * @param name - That of a server in the project file, a variable such as `QUEUE_URL`, or an address. Defaults to the main server.
+ * @throws {Error} After `tests.stop()`, or if there is no such server.
  */
-export declare function getServer(): ValkeyServer;
+export declare function getServer(name?: string): ValkeyServer;

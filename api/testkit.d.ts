@@ -43,14 +43,20 @@ export interface ResetOption {
 }
 
 /** The options of `useServer`. */
-export interface UseServerOptions extends ServerOptions, ResetOption {}
+export interface UseServerOptions extends ServerOptions, ResetOption {
+  /**
+   * Which server of the preset `tests.server` is: its name in the project file, a variable such as `QUEUE_URL`, or an address.
+   * Defaults to the main server.
+   */
+  readonly server?: string;
+}
 
 /** Gives tests access to their server. */
 export interface ServerForTests<C extends Clock = Clock> {
   /**
    * The current server. It is available in tests and hooks, and while the test file is loading.
    *
-   * @throws {Error} After `stop`, until the next `start` or test.
+   * @throws {Error} After `stop`, until the next `start` or test. Also if the preset has no main server, and no option chooses one.
    */
   readonly server: ValkeyServer<C>;
   /**

@@ -4,7 +4,6 @@ import { Chunks } from '../runtime/chunks.js';
 import type { CompiledScript } from '../runtime/compiled-script.js';
 import { startTimer } from '../runtime/true-timers.js';
 import type { Server } from '../server/server.js';
-import type { Runner } from './common/switches.js';
 import type { Launch } from './serve/launch.js';
 import type { Outcome } from './serve/run.js';
 import { withStartupFlags } from './serve/v8-flags.js';
@@ -69,12 +68,13 @@ function keepAfterRequests(scripts: readonly CompiledScript[], usesNow: () => nu
     startTimer(() => look(LOOKS, 0), LOOK_MS, false);
 }
 
-export async function exec(name: Runner, args: readonly string[]): Promise<void> {
+type Runners = typeof import('./runners.js');
+
+export async function startRunner(...args: Parameters<Runners['startRunner']>): Promise<void> {
   const chunks = new Chunks();
   // The command may replace the package, as `npm ci` does.
   chunks.readAll(OTHER_PROGRAMS);
-  const program = chunks.exportsOf('exec')['cli/exec/exec.ts'];
-  await (program as typeof import('./exec/exec.js')).exec(name, args);
+  await (chunks.exportsOf('exec')['cli/runners.ts'] as Runners).startRunner(...args);
   // By then it includes the commands that the tests use, and Lua.
   process.once('exit', () => chunks.keep());
 }

@@ -32,16 +32,20 @@ export class TestConsole implements OpenConsole {
     this.servers = servers;
   }
 
-  /** @param outlastsTabs - Whether it stays open without any. @throws {Error} When all servers are closed. */
-  static async open(servers: readonly Browsed[], outlastsTabs = false): Promise<OpenConsole> {
+  /**
+   * @param fixedPort - For the first server, or 0 for a free one. With it, the console stays open without tabs.
+   * @throws {Error} When all servers are closed, or that port is taken.
+   */
+  static async open(servers: readonly Browsed[], fixedPort?: number): Promise<OpenConsole> {
     const opened = new TestConsole(servers);
     const tabOpened = (tab: Socket) => opened.addTab(tab);
-    const test = { origins: opened.origins, ...(!outlastsTabs && { tabOpened }) };
+    const test = { origins: opened.origins, ...(fixedPort === undefined && { tabOpened }) };
     try {
       for (const server of servers) {
         const port = new HttpPort({ server: () => server.engine, ownsProcess: false, test });
         opened.ports.push(port);
-        const number = await port.listener.listen(LOOPBACK_ADDRESS, 0);
+        const wanted = server === servers[0] ? (fixedPort ?? 0) : 0;
+        const number = await port.listener.listen(LOOPBACK_ADDRESS, wanted);
         opened.origins.push(`:${number}`);
         if (!server.isDown) opened.url ||= `http://${LOOPBACK_ADDRESS}:${number}/`;
         server.web.consoles.add(opened);

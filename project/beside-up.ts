@@ -3,7 +3,7 @@ import { upAt } from './development.js';
 import type { DescribedServer, ProjectFile } from './project-file.js';
 
 /** The test servers do without those ports. Node clients still reach them at the plain and TLS ones, by redirection. */
-export function besideUp<T extends ProjectFile | null>(file: T, listens = file?.listen): T {
+export function besideUp(file: ProjectFile, listens: boolean | undefined): ProjectFile {
   const adapt = (server: DescribedServer): DescribedServer => {
     const settings = Object.entries(server.options.config ?? {});
     const taken = settings.filter(
@@ -25,5 +25,5 @@ export function besideUp<T extends ProjectFile | null>(file: T, listens = file?.
       options: { ...server.options, config: Object.fromEntries(kept) },
     };
   };
-  return file && { ...file, servers: file.servers.map(adapt) };
+  return { ...file, servers: file.servers.map(adapt) };
 }

@@ -11,11 +11,10 @@ import { hasLocks, isLocked, takeLock } from '../persistence/system-lock.js';
 import { byteString } from '../protocol/bytes/bytes.js';
 import type { Address } from '../redirect/address.js';
 import { mayBeTaken } from '../redirect/local-servers.js';
-import type { Routes } from '../redirect/routes.js';
+import type { NamedServer, Routes } from '../redirect/routes.js';
 import { isThere, orElse } from '../runtime/probes.js';
-import { PROJECT_FILE, parentsOf } from './directories.js';
+import { projectAt, UP_DIRECTORY } from './directories.js';
 
-export const UP_DIRECTORY = '.valkey';
 /** It stays after the servers have stopped, and marks the directory. It is locked while they answer. */
 const RECORD = 'up.json';
 /** The lock of the one process that may start or serve them, or delete their data. */
@@ -26,9 +25,13 @@ const STOP_REQUEST = 'up.stop';
 /** What the last `up` has recorded. Paths start at its directory. */
 export interface UpRecord {
   readonly pid: number;
-  /** Where it listens. The first address is a plain port of the first server. */
+  /** Where it listens. */
   readonly addresses: readonly Address[];
-  readonly isCluster: boolean;
+  /** Version 3.0.0 has not recorded these three. */
+  readonly servers?: readonly NamedServer[];
+  readonly consolePorts?: Readonly<Record<string, number>>;
+  /** See cli/up/dumps.ts. */
+  readonly dumps?: Readonly<Record<string, string>>;
   /** A line for each server and console. */
   readonly lines: readonly string[];
   readonly data: string;
@@ -38,11 +41,10 @@ export interface UpRecord {
   readonly isPartial: boolean;
   /** Whether it lasts only as long as a command. */
   readonly hasCommand: boolean;
-  /** Hashes of the project file, of the command line if that had settings, and of each login; and the address in each variable. */
+  /** Hashes of the project file, and of the command line if that had settings; and the address in each variable. */
   readonly settings: {
     readonly project: string;
     readonly given?: string | undefined;
-    readonly logins: readonly string[];
     readonly variables: Readonly<Record<string, string>>;
   };
   /** For a command that joins it. */
@@ -50,29 +52,6 @@ export interface UpRecord {
     readonly own: readonly string[];
   };
   readonly exitCode?: number;
-}
-
-/** From the working directory up to the root of its project. A worktree is a project of its own, wherever it is. */
-export function projectChain(cwd: string): string[] {
-  const isWorktree = (one: string): boolean =>
-    orElse(false, () =>
-      /[\\/]worktrees[\\/][^\\/]+$/.test(readFileSync(join(one, '.git'), 'utf8').trim()),
-    );
-  const parents = parentsOf(cwd);
-  const rootBy = (name: string): number => parents.findIndex((one) => isThere(join(one, name)));
-  const [git, file] = [rootBy('.git'), rootBy(PROJECT_FILE)];
-  const root = git >= 0 && isWorktree(parents[git] as string) ? git : Math.max(git, file);
-  return parents.slice(0, Math.max(0, root < 0 ? rootBy('package.json') : root) + 1);
-}
-
-/** The nearest one that has been used, or that would be beside a project file. Otherwise that of the package or the repository. */
-export function developmentDirectory(cwd: string): string {
-  const isHome = (one: string): boolean =>
-    isThere(join(one, PROJECT_FILE)) || isThere(join(one, UP_DIRECTORY, RECORD));
-  const chain = projectChain(cwd);
-  const home =
-    chain.find(isHome) ?? chain.find((one) => isThere(join(one, 'package.json'))) ?? chain.at(-1);
-  return join(home as string, UP_DIRECTORY);
 }
 
 /** Creates the directory, and keeps it out of git. @throws {Error} The system's error. */
@@ -171,7 +150,8 @@ export function recordUp(directory: string, current: () => UpRecord): () => void
   for (const path of signs) orElse(undefined, () => writeFileSync(path, directory, { flag: 'wx' }));
   process.prependOnceListener('exit', (exitCode) => {
     removeSigns();
-    if (isThere(join(directory, RECORD))) orElse(undefined, () => write({ exitCode }));
+    if (isThere(join(directory, RECORD)))
+      orElse(undefined, () => write({ ...current(), exitCode }));
     lock?.release();
   });
   return () => {
@@ -187,13 +167,14 @@ function portsOf({ addresses, routes }: UpRecord): number[] {
 }
 
 /** The file that names the directory of the `up` at a port, for programs of other projects, whose `TMPDIR` may differ. */
-const signOf = (port: number): string =>
-  join(process.platform === 'win32' ? tmpdir() : '/tmp', `valkey-ts-up-${port}`);
+const signOf = (port: number): string => join(sharedDirectory(), `valkey-ts-up-${port}`);
+
+export const sharedDirectory = (): string => (process.platform === 'win32' ? tmpdir() : '/tmp');
 
 /** The directory of the `up`, of any project, that listens at a local port. */
 export function upAt(port: number, cwd: string): string | undefined {
   const named = orElse([], () => [readFileSync(signOf(port), 'utf8')]);
-  return [developmentDirectory(cwd), ...named].find((directory) => {
+  return [projectAt(cwd).data, ...named].find((directory) => {
     const record = runningUp(directory);
     return record !== undefined && portsOf(record).includes(port);
   });

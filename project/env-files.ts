@@ -34,6 +34,8 @@ export class EnvFiles {
   private readonly mode: RunMode;
   private readonly env: Env;
   private readonly paths: readonly string[];
+  /** By the paths that were read together. */
+  private readonly cache = new Map<string, Env>();
   private below: ReadonlyMap<string, readonly string[]> | undefined;
 
   /** @param env - Takes priority in references. @throws {Error} When a file is too large. */
@@ -42,22 +44,22 @@ export class EnvFiles {
     this.mode = mode;
     this.env = env;
     this.paths = directoriesOf(cwd).flatMap((one) => this.filesIn(one));
-    this.preferred = this.read(this.paths, {});
+    this.preferred = this.parse(this.paths, {});
   }
 
   /** `preferred`, and then the own variables of each subdirectory, by its path. */
   packages(): Map<string, Env> {
-    const below = [...this.subdirectories].map(
-      ([path, files]) => [path, this.read(files)] as const,
-    );
+    const below = [...this.subdirectories].map(([path, all]) => [path, this.read(all)] as const);
     return new Map([[this.cwd, this.preferred], ...below]);
   }
 
   /** The variables of each file, or of each of one package, by its path. Within a package, the file that wins comes first. */
   files(directory?: string): Map<string, Env> {
-    const paths = [[this.cwd, this.paths] as const, ...this.subdirectories]
-      .filter(([one]) => one === (directory ?? one))
-      .flatMap(([, all]) => all.toReversed());
+    const paths = (
+      directory === undefined ? [this.cwd, ...this.subdirectories.keys()] : [directory]
+    )
+      .map((one) => this.subdirectories.get(one) ?? this.paths)
+      .flatMap((all) => all.toReversed());
     return new Map(paths.map((path) => [path, this.read([path])]));
   }
 
@@ -72,18 +74,19 @@ export class EnvFiles {
       !relative(this.cwd, path)
         .split(sep)
         .some((name) => ELSEWHERE.test(name) || this.isOfOtherMode(name));
-    const all = subdirectoriesOf(this.cwd).filter(isOfMode).sort();
-    const found = all.map((one) => [one, this.filesIn(one)] as const);
-    this.below = new Map(found.filter(([, files]) => files.length > 0));
+    const found = [...subdirectoriesOf(this.cwd)]
+      .map(([path, names]) => [path, this.filesIn(path, names)] as const)
+      .filter(([path, files]) => files.length > 0 && isOfMode(path));
+    this.below = new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
     return this.below;
   }
 
-  private filesIn(directory: string): string[] {
+  private filesIn(directory: string, names?: string[]): string[] {
     const isReadable = (path: string): boolean =>
       orElse(false, () => isFile(path) && accessSync(path, constants.R_OK) === undefined);
     const { usual, word } = MODES[this.mode];
     const rank = (path: string): number => [...OF_ALL_MODES, ...usual].indexOf(basename(path));
-    return envFilesIn(directory)
+    return envFilesIn(directory, names)
       .filter(
         (path) => rank(path) >= 0 || (word.test(basename(path)) && !DEPLOYED.test(basename(path))),
       )
@@ -97,8 +100,14 @@ export class EnvFiles {
     return /^_*[^._-]+_*$/.test(name) && (DEPLOYED.test(name) || word.test(name));
   }
 
+  private read(paths: readonly string[]): Env {
+    return this.cache.getOrInsertComputed(paths.join('\0'), () =>
+      this.parse(paths, this.preferred),
+    );
+  }
+
   /** @param outer - For references to variables that neither the environment nor these files have. */
-  private read(paths: readonly string[], outer: Env = this.preferred): Env {
+  private parse(paths: readonly string[], outer: Env): Env {
     const variables = new Map<string, OutsideValue>();
     const lookUp = (name: string) =>
       this.env[name] ?? (variables.has(name) ? undefined : outer[name]);

@@ -1,9 +1,18 @@
 /** Which variables of a project's `.env` files name a server, and which of those its packages agree on. */
 import { sep } from 'node:path';
+import { type Address, addressKey } from '../redirect/address.js';
 import { isLocal, mayBeTaken } from '../redirect/local-servers.js';
+import { repoint } from '../redirect/repoint.js';
 import type { FileVariables } from '../redirect/routes.js';
-import { addressesIn, type Env, type NamedAddress, namesOf } from '../redirect/variables.js';
+import {
+  addressesIn,
+  type Env,
+  isUsualVariable,
+  type NamedAddress,
+  namesOf,
+} from '../redirect/variables.js';
 import type { EnvFiles } from './env-files.js';
+import { planServers } from './plan.js';
 import { isListedIn, namedIn, realNamesIn } from './point-variables.js';
 import type { ProjectFile } from './project-file.js';
 
@@ -25,6 +34,24 @@ const valuesOf = (named: NamedAddress, source: Env): Env =>
     namesOf(named).flatMap((name) => (name in source ? [[name, source[name]]] : [])),
   );
 
+/** Makes values, as JSON, equal if they differ only in the addresses of one server. */
+function standInsOf(file: ProjectFile): (text: string) => string {
+  const servers = planServers(file, { agreed: [], disputed: [], overridden: [], real: [] });
+  // The addresses of Sentinels and replicas do not lead to the same node.
+  const rows = servers.flatMap(({ rows, sentinel }) => (sentinel ? [] : rows));
+  const targetOf = ({ address }: NamedAddress): Address | undefined => {
+    const row = address && rows.find((one) => addressKey(one) === addressKey(address));
+    return address && { host: hostFor(`${row?.server ?? addressKey(address)}`), port: 1 };
+  };
+  const hosts = new Map<string, string>();
+  const hostFor = (key: string): string => hosts.getOrInsert(key, `server${hosts.size}`);
+  return (text) => {
+    const values: Env = JSON.parse(text);
+    repoint(values, { isServer: () => true, targetOf });
+    return JSON.stringify(Object.entries(values).sort());
+  };
+}
+
 /** @param env - Its variables beat those of all files. */
 export function projectVariables(files: EnvFiles, file: ProjectFile, env: Env): ProjectVariables {
   const packages = [...files.packages()];
@@ -32,9 +59,12 @@ export function projectVariables(files: EnvFiles, file: ProjectFile, env: Env): 
   const sources = packages.flatMap(([directory, own]) =>
     [own, ...files.files(directory).values()].map((source) => ({ directory, own, source })),
   );
+  const standIn = standInsOf(file);
   const differs = (named: NamedAddress): boolean => {
-    const texts = packages.map(([, own]) => JSON.stringify(valuesOf(named, own)));
-    return !namesOf(named).some((name) => name in env) && new Set(['{}', ...texts]).size > 2;
+    if (namesOf(named).some((name) => name in env)) return false;
+    const texts = new Set(packages.map(([, own]) => JSON.stringify(valuesOf(named, own))));
+    texts.delete('{}');
+    return texts.size > 1 && new Set(texts.values().map(standIn)).size > 1;
   };
   // Most packages have the same variables.
   const verdicts = new Map<string, boolean>();
@@ -53,8 +83,11 @@ export function projectVariables(files: EnvFiles, file: ProjectFile, env: Env): 
   const agreed = served
     .filter(({ named }) => ![...disputed, ...real].includes(named.name))
     .toReversed();
-  const values = Object.assign({}, ...agreed.map(({ named, own }) => valuesOf(named, own)));
-  return { values, disputed, disputes };
+  // A host and its port must come from one package.
+  const last = new Map(agreed.map(({ named, own }) => [named.name, valuesOf(named, own)]));
+  const values = Object.assign({}, ...last.values());
+  const hasUsual = packages.some(([, own]) => Object.keys(own).some(isUsualVariable));
+  return { values, disputed, disputes, hasUsual };
 }
 
 /**
@@ -76,15 +109,16 @@ export function variablesAt(
 }
 
 /**
- * The variables of the files that refer to one which the run has changed, as in `redis://cache:${REDIS_PORT}`. A loader would
- * derive an address from that which nothing serves, so even a Node process gets them from the run.
+ * The addresses that a loader derives from a variable which the run has changed, as in `redis://cache:${REDIS_PORT}`. Each comes
+ * with the address that it has without the run.
  */
-export function derivedNames(files: EnvFiles, env: Env): string[] {
-  const [before, after] = [files.packages(), files.withEnvironment(env).packages()];
-  return [...before].flatMap(([directory, own]) =>
-    addressesIn(own)
-      .map(namesOf)
-      .filter((names) => names.some((name) => own[name] !== after.get(directory)?.[name]))
-      .flat(),
-  );
+export function derivedAddresses(files: EnvFiles, env: Env): (readonly [Address, Address])[] {
+  const after = files.withEnvironment(env).packages();
+  return [...files.packages()].flatMap(([directory, own]) => {
+    const derived = Map.groupBy(addressesIn(after.get(directory) ?? {}), ({ name }) => name);
+    return addressesIn(own).flatMap(({ address, name }) => {
+      const other = derived.get(name)?.shift()?.address;
+      return address && other ? [[other, address] as const] : [];
+    });
+  });
 }

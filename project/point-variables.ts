@@ -1,4 +1,4 @@
-/** Leads the variables of a run to the servers of its project, for `exec` and the preset. */
+/** Leads the variables of a run to the servers of its project. */
 import { type Address, addressKey, isHttpUrl } from '../redirect/address.js';
 import { addUsualVariables, isPathOnly, repoint } from '../redirect/repoint.js';
 import {
@@ -10,19 +10,20 @@ import {
   namesOf,
   validAddress,
 } from '../redirect/variables.js';
+import type { PlannedServer } from './plan.js';
 import { addressesOf, type ProjectFile } from './project-file.js';
 
 export interface Places {
-  /** Where the first server is. */
-  readonly first: Address;
+  /** Where the main server is; without one, the first. */
+  readonly main: Address;
   /** Where the server, or its REST API, is that has this address; undefined if none does. */
   served(address: Address): Address | undefined;
   /** Whether a test server has the address without redirection, as its `tls-port` or `http-port`. */
   isOwn(address: Address): boolean;
-  /** Whether a container of `valkey-ts/testcontainers` has the address. Any variable may name it. */
-  readonly isContainer?: (address: Address) => boolean;
   /** Whether the run has `--listen`. Variables then change only if they have to. */
   readonly listens: boolean;
+  /** Whether the usual variables are added. */
+  readonly addsUsual: boolean;
   /** That of the server at one of these places. */
   password(place: Address): string;
 }
@@ -34,7 +35,7 @@ export function isListedIn({ servers }: ProjectFile): (address: Address) => bool
 }
 
 /** Whether a variable is to reach a real server. An address of the file keeps its own server. */
-function isRealIn(file: ProjectFile): (named: NamedAddress) => boolean {
+export function isRealIn(file: ProjectFile): (named: NamedAddress) => boolean {
   const isListed = isListedIn(file);
   return (named) =>
     isAllowedVariable(
@@ -66,15 +67,16 @@ export function realNamesIn(sources: readonly Env[], file: ProjectFile): string[
     .flatMap(namesOf);
 }
 
-/** The usual variables that a run must not add, because packages disagree on them, or they are to stay real. */
+/** The usual variables that a run must not add: packages disagree on them, they are to stay real, or another server names them. */
 export function unsetIn(
   sources: readonly Env[],
   file: ProjectFile,
   disputed: readonly string[],
+  servers: readonly Pick<PlannedServer, 'isMain' | 'templates'>[],
 ): string[] {
-  // A value of the first server would move the other one for a process that reads the file again.
-  const ofOthers = file.servers
-    .slice(1)
+  // The main server's value would move another one for a process that reads the file again.
+  const ofOthers = servers
+    .filter(({ isMain }) => !isMain)
     .flatMap(({ templates = [] }) => templates.join().match(/\w+/g) ?? []);
   return [...disputed, ...realNamesIn(sources, file), ...ofOthers];
 }
@@ -86,7 +88,7 @@ export function pointVariables(
   unset: readonly string[],
   places: Places,
 ): void {
-  const { first, isOwn, listens, password, served } = places;
+  const { addsUsual, main, isOwn, listens, password, served } = places;
   const isReal = isRealIn(file);
   repoint(env, {
     isServer: isListedIn(file),
@@ -94,13 +96,12 @@ export function pointVariables(
     targetOf(named) {
       if (isReal(named) || isPathOnly(named)) return undefined;
       const { address, name, url } = named;
-      if (address && places.isContainer?.(address)) return undefined;
       if (address && isOwn(address) && (isHttpUrl(url) || !isUsualVariable(name))) return undefined;
-      const to = (address && served(address)) ?? first;
+      const to = (address && served(address)) ?? main;
       return to === address && (listens || !isUsualVariable(name) || isHttpUrl(url))
         ? undefined
         : to;
     },
   });
-  if (!listens || file.defaults) addUsualVariables(env, first, { isReal, password, unset });
+  if (addsUsual) addUsualVariables(env, main, { isReal, password, unset });
 }

@@ -2,7 +2,6 @@
 
 import { dirname, join } from 'node:path';
 import type { ClusterOptions, SentinelOptions } from '../api/index.js';
-import { SystemDisk } from '../persistence/system-disk.js';
 import { readTextFile } from '../persistence/text-file.js';
 import {
   type Address,
@@ -25,10 +24,9 @@ import {
   wholeNumber,
 } from '../runtime/checks.js';
 import { orElse } from '../runtime/probes.js';
-import { codeOf } from '../runtime/thrown.js';
 import { anchorDir } from './data-directory.js';
 import { A_CLOCK_NAME, DATA_OPTIONS, TOPOLOGY_OPTIONS } from './data-options.js';
-import { PROJECT_FILE } from './directories.js';
+import { mayExist, PROJECT_FILE, projectAt } from './directories.js';
 import { interpolate } from './env-syntax.js';
 import { resetTextCount } from './small-files.js';
 import { SourceReader, type ValuePart } from './value-sources.js';
@@ -49,7 +47,7 @@ export interface DescribedServer {
   /** Those of its addresses that name a variable, as the file has them. */
   readonly templates?: readonly string[];
   readonly addresses: readonly Address[];
-  /** Set if the file does not list them: see address-plan.ts. */
+  /** Set if the file does not list them: see plan.ts. */
   readonly hasUsualAddresses?: true;
   readonly sentinel?: DescribedSentinel;
   readonly options: Omit<ClusterOptions, 'addresses'>;
@@ -67,8 +65,6 @@ export interface ProjectFile {
   readonly listen?: boolean;
   /** Whether `exec` puts `redis-cli` and `redis-server` on `PATH`. */
   readonly programs?: boolean;
-  /** Whether the first server also has the usual addresses that no server lists. They are redirected, but get no sockets. */
-  readonly defaults?: boolean;
 }
 
 /** Stands for a file that is missing. */
@@ -77,7 +73,8 @@ export const NO_FILE: ProjectFile = {
   allow: [],
 };
 
-interface FileKeys extends Pick<ProjectFile, 'defaults' | 'listen' | 'programs'> {
+interface FileKeys extends Pick<ProjectFile, 'listen' | 'programs'> {
+  readonly defaults?: boolean;
   readonly $schema?: string;
   readonly servers?: unknown[];
   readonly allow?: unknown[];
@@ -89,6 +86,7 @@ const FILE_KEYS = {
   allow: AN_ARRAY,
   listen: TRUE_OR_FALSE,
   programs: TRUE_OR_FALSE,
+  // `init` wrote it until 3.0.0.
   defaults: TRUE_OR_FALSE,
 };
 const SERVER_KEYS = {
@@ -139,6 +137,7 @@ const A_NAME: Requirement = {
 const SOURCE_KEYS = {
   env: A_NAME,
   file: A_NAME,
+  default: A_STRING,
   directive: A_NAME,
   aclUser: A_STRING,
   match: {
@@ -170,7 +169,7 @@ const AN_ADDRESS: Requirement = {
 };
 
 /**
- * Reads the file in a directory or the nearest of its parents; null if there is none.
+ * Reads the file of the project that a directory belongs to; `NO_FILE` if it has none.
  *
  * @param env - The environment and the `.env` files, whose variables a value may name.
  * @param dataNames - The names of data files that the command line sets.
@@ -180,22 +179,19 @@ export function findProjectFile(
   directory: string,
   env: Env,
   dataNames: readonly string[] = [],
-): ProjectFile | null {
-  const path = join(directory, PROJECT_FILE);
-  if (mayExist(path)) return readProjectFile(path, env, dataNames);
-  return dirname(directory) === directory
-    ? null
-    : findProjectFile(dirname(directory), env, dataNames);
+): ProjectFile {
+  const path = join(projectAt(directory).root, PROJECT_FILE);
+  return mayExist(path) ? readProjectFile(path, env, dataNames) : NO_FILE;
 }
 
-/** Without the file, a server would not get its `dir`. So after an error of the disk, reading it decides. */
-function mayExist(path: string): boolean {
-  try {
-    return new SystemDisk().stat(path) !== null;
-  } catch (error) {
-    // The search also passes directories that this process may not enter.
-    return codeOf(error) === 'EIO';
-  }
+export function listsAddresses({ servers }: ProjectFile): boolean {
+  return servers.some((one) => addressesOf(one).length > 0);
+}
+
+/** Whether the file or the environment gives all tests the clock `skip`. */
+export function asksToSkip({ servers }: ProjectFile): boolean {
+  const clocks = servers.map(({ options }) => options.clock);
+  return clocks.includes('skip') || (clocks[0] ?? process.env.VALKEY_TS_CLOCK) === 'skip';
 }
 
 /** Including those of its Sentinels. */
@@ -279,7 +275,7 @@ function readProjectFile(path: string, env: Env, dataNames: readonly string[]): 
     allowEntry(text, (one) => addressAt(`allow[${i}]`, one, 'allow')),
   );
   checkServers(action, servers);
-  const { $schema: _, ...others } = file;
+  const { $schema: _, defaults: __, ...others } = file;
   return { ...others, servers, allow };
 }
 

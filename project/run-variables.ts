@@ -1,18 +1,12 @@
 /** The servers that the environment and the `.env` files of a run name. */
 import { relative } from 'node:path';
-import type { UrlLogin } from '../protocol/connection.js';
 import { type Address, addressKey, isHttpUrl } from '../redirect/address.js';
 import { isLocal } from '../redirect/local-servers.js';
-import {
-  type Env,
-  isUsualVariable,
-  type NamedAddress,
-  optionalLogins,
-} from '../redirect/variables.js';
+import { type Env, isUsualVariable, type NamedAddress } from '../redirect/variables.js';
 import type { EnvFiles } from './env-files.js';
 import { type ProjectVariables, projectVariables } from './file-variables.js';
-import type { NamedServers } from './plan.js';
-import { namedIn, realIn, unsetIn } from './point-variables.js';
+import type { PlanVariables } from './plan.js';
+import { namedIn, realIn } from './point-variables.js';
 import type { ProjectFile } from './project-file.js';
 
 export interface RunVariables {
@@ -20,22 +14,20 @@ export interface RunVariables {
   readonly ofFiles: ProjectVariables;
   /** The environment, with the variables of the files that name a server. They do not lead to the run's servers yet. */
   readonly env: Env;
-  readonly named: Required<NamedServers>;
-  /** See `unsetIn`. */
-  readonly unset: readonly string[];
-  readonly logins: readonly UrlLogin[];
+  readonly named: PlanVariables;
   /** The tokens that the variables have for a REST API. */
   tokensAt(address: Address): string[];
 }
 
-/** @param isOwnPort - Whether an address is the `tls-port` or `http-port` of a server. */
+/** @param isOwnPort - Whether a server of the run has an address without redirection, as its `tls-port` or `http-port`. */
 export function variablesFor(
   file: ProjectFile,
   files: EnvFiles,
   isOwnPort: (address: Address) => boolean,
+  given: Env = process.env,
 ): RunVariables {
-  const ofFiles = projectVariables(files, file, process.env);
-  const env = { ...ofFiles.values, ...process.env };
+  const ofFiles = projectVariables(files, file, given);
+  const env = { ...ofFiles.values, ...given };
   const singles = [...files.files().values()];
   const sources = [env, ...files.packages().values(), ...singles];
   const needsServer = ({ address, name, url }: NamedAddress): boolean =>
@@ -48,7 +40,6 @@ export function variablesFor(
       )
       .flatMap((name) => sources.map((source) => source[name] ?? ''))
       .filter((token) => /^\S+$/.test(token));
-  const logins = sources.flatMap(optionalLogins).map((one) => [JSON.stringify(one), one] as const);
   return {
     files,
     ofFiles,
@@ -59,8 +50,6 @@ export function variablesFor(
       overridden: namedIn(singles, file).filter(needsServer),
       real: sources.flatMap((source) => realIn(source, file)),
     },
-    unset: unsetIn([...files.packages().values()], file, ofFiles.disputed),
-    logins: [...new Map(logins).values()],
     tokensAt,
   };
 }

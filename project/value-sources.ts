@@ -22,6 +22,8 @@ export interface TextSelector {
 export interface ValueSource extends TextSelector {
   readonly env?: string;
   readonly file?: string;
+  /** For a variable that is missing or empty, as in `${NAME:-default}`. */
+  readonly default?: string;
 }
 
 export type ValuePart = string | ValueSource;
@@ -56,7 +58,8 @@ export class SourceReader {
   read(source: ValueSource): string {
     const { aclUser, directive, env, file } = source;
     const variable = `the variable ${env}`;
-    const text = this.textOf(source);
+    const given = this.textOf(source);
+    const text = given || (source.default ?? given);
     if (text === undefined)
       throw new Error(`${variable} is not set in ${file ?? 'the environment or in .env'}`);
     const value = selectIn(text, source);

@@ -46,6 +46,7 @@ const WITH_VALUE = [
   '--eval',
   '--pattern',
   '--rdb',
+  '--server',
   '--user',
   ...TLS_VALUES,
 ] as const;

@@ -24,7 +24,7 @@ export function additionsTo(given: Env, env: Env): Env {
 
 /** Call it at the startup of a process. It may start the process again. @param flag - The option that loads the preload. */
 export function undoAdditions(
-  { added = {}, ports = [], run }: Partial<Routes>,
+  { added = {}, ports = [], run, variables }: Partial<Routes>,
   flag: string,
 ): void {
   const { env, execArgv, execPath } = process;
@@ -49,9 +49,10 @@ export function undoAdditions(
   for (const name of names) {
     const value = ofFiles[name];
     const [url] = addressesIn({ [name]: value });
-    // Under `exec`, a usual variable stays, unless an `--env-file` has its own URL of a test server.
+    // Under `exec`, a usual variable stays, unless a `.env` file has one, or an `--env-file` has its own URL of a test server.
     const stays =
       run !== undefined &&
+      !variables?.hasUsual &&
       isUsualVariable(name) &&
       !(url?.url && url.address && routedPort(ports, url.address));
     if (stays) continue;

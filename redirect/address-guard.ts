@@ -13,7 +13,6 @@ import dns from 'node:dns';
 import { createRequire } from 'node:module';
 import { type LookupFunction, Socket } from 'node:net';
 import { runInThisContext } from 'node:vm';
-import type { UrlLogin } from '../protocol/connection.js';
 import { nextIteration } from '../runtime/event-loop.js';
 import { type Address, addressKey, hostKey, isHostName, isIpHost } from './address.js';
 import {
@@ -28,22 +27,26 @@ import { connectError } from './connect-error.js';
 import type { FollowedTests } from './followed-tests.js';
 import { OwnSockets } from './own-sockets.js';
 import { ReplacedMethod } from './replaced-method.js';
-import type { FileVariables, Routes, ServerId } from './routes.js';
+import type { FileVariables, NamedServer, Routes, ServerId } from './routes.js';
 import type { Env } from './variables.js';
 
 /** `valkey-ts/register`, which serves its addresses when no other server does. */
 export interface Preset {
   /** The contents of `valkey-ts.config.json`. */
-  readonly file: { readonly allow: readonly string[] } | null;
+  readonly file: { readonly allow: readonly string[] };
   /** Whether it leaves its addresses to the server of the test that started this process or thread. */
   isDormant: boolean;
-  /** Whether only the order of connections has decided which address leads to the first server. */
-  readonly isUndecided: boolean;
+  /** The server that `useServer` replaces by default: the main one, or else the first. */
+  readonly defaultId: ServerId;
+  /** Its servers. They no longer change after the first connection. */
+  readonly servers: readonly Pick<NamedServer, 'id' | 'isMain' | 'names'>[];
   /** Whether this process only starts the tests, so that its children need servers of their own. */
   isLauncher(): boolean;
-  /** Adds the addresses that have appeared in the environment since the last call. @param more - Further variables. */
-  update(more?: Env): void;
-  /** Call it for a connection to one of its addresses, which keeps its server from then on. */
+  /** Adds the addresses that have appeared in the environment since the last call. */
+  update(): void;
+  /** Whether an address has its server for good, so that a connection there need not read the environment. */
+  isSettled(address: Address): boolean;
+  /** Call it for a connection to one of its addresses. From then on, each address keeps its server. */
   serviceAt(address: Address): PresetService;
   /** Whether a variable names a REST API. */
   servesRest(): boolean;
@@ -54,15 +57,13 @@ export interface PresetService {
   readonly server: ServerId;
   /** The address that it stands for, among those of that server. */
   readonly address: Address;
-  /** The logins that the environment has for the address. */
-  readonly logins: readonly UrlLogin[];
   readonly isRest: boolean;
 }
 
 /** The files of the project whose tests this thread runs. */
 export interface GuardedProject {
   /** The contents of `valkey-ts.config.json`. */
-  readonly file: object | null;
+  readonly file: object;
   readonly allow: readonly string[];
   /** All variables of the usual `.env` files. */
   readonly preferred: Env;
@@ -200,7 +201,7 @@ class AddressGuard {
   /** The rows of an address that count now. */
   rowsAt(address: Address): Row[] {
     const preset = this.activePreset;
-    preset?.update();
+    if (!preset?.isSettled(address)) preset?.update();
     const rows = this.table
       .at(address)
       .filter(({ kind, owner }) => kind !== 'preset' || owner === preset);

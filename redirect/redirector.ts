@@ -338,7 +338,7 @@ class Redirector implements Outside, NativeRouter {
     const preset = addressGuard.activePreset;
     this.started ??= routes?.rules.started ?? newStartedDirectory();
     const variables = routes?.variables ?? this.project?.variablesAt(cwd) ?? LOST_ROUTES.variables;
-    preset?.update(variables.values);
+    preset?.update();
     const ports = addressGuard.guardedAddresses().flatMap((address): PortRoute | [] => {
       const rows = addressGuard.rowsAt(address);
       const row = destinationOf(rows, SOCKET_ORDER);

@@ -18,6 +18,17 @@ export interface ServedAddress extends Address {
   readonly isRest?: boolean;
 }
 
+/** A server of a run, as a user chooses it. */
+export interface NamedServer {
+  readonly id: ServerId;
+  /** Its name in the project file, its variables, and its addresses. Messages show the first. */
+  readonly names: readonly string[];
+  readonly isMain: boolean;
+  readonly isCluster: boolean;
+  /** A plain port of it. */
+  readonly address: Address;
+}
+
 /** Connections to the address go to the port `to` on 127.0.0.1. Only `exec` names the server. */
 export interface PortRoute extends Address, Partial<Omit<ServedAddress, keyof Address>> {
   readonly to: number;
@@ -41,12 +52,14 @@ interface ExecRun {
   readonly isUp?: boolean | undefined;
   /** With `--programs`: a server that the command starts at a routed address takes that address over. */
   readonly hasPrograms?: boolean | undefined;
+  readonly servers: readonly NamedServer[];
   /** The version and rules on its command line, as parameters. */
   readonly restrictions: Readonly<Record<string, string>>;
 }
 
 /** A descendant inherits `run` and `variables` unchanged. Its parent decides on the other fields. */
 export interface Routes {
+  /** Under `exec`, the first one leads to the main server. */
   readonly ports: readonly PortRoute[];
   /** With `--listen`: the addresses that reach the server without redirection, by `addressKey`. */
   readonly listening?: readonly string[] | undefined;
@@ -70,6 +83,8 @@ export interface FileVariables {
   readonly values: NodeJS.ProcessEnv;
   /** The names that must stay unset, so that each package loads its own value. */
   readonly disputed: readonly string[];
+  /** Whether a file defines a usual variable. A Node process then gets none of those from the run. */
+  readonly hasUsual?: boolean;
 }
 
 /** For a program that may not have loaded the preload. */

@@ -1,6 +1,4 @@
 /** Finds the environment variables that name a Valkey or Redis: `REDIS_URL`, `CELERY_BROKER_URL`, `CACHE_REDIS_HOST` and so on. */
-import { URL } from 'node:url';
-import type { UrlLogin } from '../protocol/connection.js';
 import {
   type Address,
   addressKey,
@@ -60,8 +58,6 @@ export interface NamedAddress {
   readonly at?: number;
   /** Undefined if the value is invalid. */
   readonly address: Address | undefined;
-  /** The credentials in the URL, and those in the `_USERNAME` and `_PASSWORD` variables. */
-  readonly logins: readonly UrlLogin[];
 }
 
 export function isUsualVariable(name: string): boolean {
@@ -84,7 +80,7 @@ export function addressesIn(given: Env, isServer = (_: Address): boolean => fals
       address !== undefined && (address.port === DEFAULT_PORT || isServer(address));
     const pair = pairAt(env, name, isRedis);
     // Either variable of a pair leads to it.
-    found.set(pair?.name ?? name, pair ? [pair] : urlsIn(env, name, value, isRedis));
+    found.set(pair?.name ?? name, pair ? [pair] : urlsIn(name, value, isRedis));
   }
   return [...found.values()].flat();
 }
@@ -114,8 +110,7 @@ function pairAt(env: Env, given: string, isRedis: IsRedis): NamedAddress | undef
   const [name, portName] = [isPort ? inCase('Host') : given, inCase('Port')];
   const [host = '', port] = [env[name]?.trim(), env[portName]?.trim()];
   const address = joinedAddress(host || 'localhost', port);
-  const logins = [...loginsIn(host), ...separateLogins(env, stem)];
-  const pair = { name, portName, address, logins };
+  const pair = { name, portName, address };
   if (isUsualVariable(name)) return host ? pair : { ...pair, hasNoHost: true };
   // A port alone may be that of any program that works with Redis.
   if (!host) return isRedis(address) && port ? pair : undefined;
@@ -126,12 +121,8 @@ function pairAt(env: Env, given: string, isRedis: IsRedis): NamedAddress | undef
   return address && isHost && isNamed && !/,|:\/\//.test(host) ? pair : undefined;
 }
 
-function urlsIn(env: Env, name: string, value: string, isRedis: IsRedis): NamedAddress[] {
-  const logins = separateLogins(env, name.replace(/[a-z]+$/i, ''));
-  const named = (url: string, at: number): NamedAddress => {
-    const own = isHttpUrl(url) ? [] : loginsIn(url);
-    return { name, url, at, address: validAddress(url), logins: [...own, ...logins] };
-  };
+function urlsIn(name: string, value: string, isRedis: IsRedis): NamedAddress[] {
+  const named = (url: string, at: number) => ({ name, url, at, address: validAddress(url) });
   const text = value.trim();
   const whole = () => named(text, value.indexOf(text));
   const all = (pattern: RegExp) =>
@@ -182,24 +173,6 @@ export function isAllowedVariable(
   );
 }
 
-/** All credentials in the environment, for a server that does not require them. */
-export function optionalLogins(env: Env): UrlLogin[] {
-  const separate = PREFIXES.flatMap((prefix) => separateLogins(textsOf(env), `${prefix}_`));
-  const logins = [...addressesIn(env).flatMap(({ logins }) => logins), ...separate];
-  return logins.map((login) => ({ ...login, isOptional: true }));
-}
-
-/** The credentials in the variables that begin with `stem`. A client may send the password with or without the username. */
-function separateLogins(env: Env, stem: string): UrlLogin[] {
-  if (stem === '') return [];
-  const [user, password = ''] = [
-    env[`${stem}USERNAME`] ?? env[`${stem}USER`],
-    env[`${stem}PASSWORD`],
-  ];
-  const users = [...(user ? [user] : []), ...(password ? ['default'] : [])];
-  return users.map((name) => ({ user: name, password, isOptional: true }));
-}
-
 export function invalidVariable({ name, portName }: NamedAddress): TypeError {
   return new TypeError(
     portName
@@ -231,31 +204,4 @@ function joinedAddress(host: string, port: string | undefined): Address | undefi
   return /^\d+$/.test(port)
     ? validAddress(formatAddress({ ...address, port: Number(port) }))
     : undefined;
-}
-
-function parseUrl(text: string): URL | undefined {
-  // The URL of a Unix socket has no host, which the parser requires after credentials.
-  const url = (text.includes('://') ? withOneHost(text) : `redis://${text}`).replace(
-    '@/',
-    '@localhost/',
-  );
-  return URL.canParse(url) ? new URL(url) : undefined;
-}
-
-function loginsIn(text: string): UrlLogin[] {
-  const url = parseUrl(text);
-  if (url === undefined) return [];
-  const user = decoded(url.username) || url.searchParams.get('username') || '';
-  const password = decoded(url.password) || url.searchParams.get('password') || '';
-  // Some clients ignore the login in an address that is not a URL.
-  const isOptional = !text.includes('://');
-  return user || password ? [{ user: user || 'default', password, isOptional }] : [];
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

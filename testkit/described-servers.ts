@@ -12,11 +12,12 @@ import type { Reported } from '../in-process/report/recording.js';
 import { clockOf, startPlanned } from '../in-process/start.js';
 import { SystemDisk } from '../persistence/system-disk.js';
 import { A_CLOCK_NAME } from '../project/data-options.js';
-import { optionsOfOther } from '../project/plan.js';
+import { describedAs, optionsOfOther, serverNamed } from '../project/plan.js';
 import { type DescribedServer, invalidServer, type ProjectFile } from '../project/project-file.js';
 import { resolveOptions, restrictionsOf } from '../project/resolve-options.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
+import type { ServerId } from '../redirect/routes.js';
 import { appendEvent } from '../redirect/run-directory.js';
 import { check, checkOptions } from '../runtime/checks.js';
 import { nextIteration } from '../runtime/event-loop.js';
@@ -32,25 +33,36 @@ function isSingle({ isCluster, sentinel }: DescribedServer): boolean {
   return !isCluster && sentinel === undefined;
 }
 
-function describedAt(index: number): DescribedServer | undefined {
-  return (addressGuard.preset?.file as ProjectFile | null | undefined)?.servers[index];
+/** The description of a server of the preset; undefined without a project file. */
+function describedAt(id: ServerId): DescribedServer | undefined {
+  const file = addressGuard.preset?.file as ProjectFile | undefined;
+  if (!file?.servers[0]?.origin) return undefined;
+  const described = describedAs(id, file);
+  const { options } = file.servers[0];
+  // The settings of a cluster are not those of a single server.
+  return typeof id === 'string' && !isSingle(file.servers[0])
+    ? { ...described, options: optionsOfOther(options, false) }
+    : described;
 }
 
-/** The description of the preset's default server: the first one of the file, if that is a single server. */
-export function defaultDescription(): DescribedServer | undefined {
-  const first = describedAt(0);
-  return first && isSingle(first) ? first : undefined;
+export const defaultId = (): ServerId => addressGuard.preset?.defaultId ?? 0;
+
+/** The description of a server that `useServer` can replace; undefined for a cluster or one with Sentinels. */
+export function singleDescription(id: ServerId): DescribedServer | undefined {
+  const described = describedAt(id);
+  return described && isSingle(described) ? described : undefined;
 }
 
-/** The description of a server that only variables name. */
-export function otherDescription(): DescribedServer | undefined {
-  const first = describedAt(0);
-  if (first === undefined) return undefined;
-  const options = optionsOfOther(
-    first.options,
-    first === defaultDescription() && Boolean(first.hasUsualAddresses),
-  );
-  return { origin: first.origin, addresses: [], options, isCluster: false };
+export const isGroup = (id: ServerId): boolean =>
+  Boolean(describedAt(id)) && !singleDescription(id);
+
+/** The preset's server with this name, or else its main one. @throws {Error} See `serverNamed`. */
+export function idNamed(name: string | undefined, choose: (name: string) => string): ServerId {
+  const { preset } = addressGuard;
+  if (preset === null && name !== undefined)
+    throw new Error(`Cannot find the server ${name}: names need the preset, valkey-ts/register`);
+  const { id } = preset?.servers.length ? serverNamed(preset.servers, name, choose) : { id: 0 };
+  return name === undefined ? defaultId() : id;
 }
 
 /**
@@ -65,10 +77,7 @@ function planFor<T extends ServerOptions | ClusterOptions>(
   isCluster: boolean,
 ): [StartupPlan, T] {
   const servers = (
-    (addressGuard.preset?.file ?? addressGuard.outside?.project?.file) as
-      | ProjectFile
-      | null
-      | undefined
+    (addressGuard.preset?.file ?? addressGuard.outside?.project?.file) as ProjectFile | undefined
   )?.servers;
   const similar = servers?.find((one) => one.isCluster === isCluster) ?? servers?.[0];
   const { config = {}, ...others } = described?.options ?? restrictionsOf(similar?.options);
@@ -186,10 +195,10 @@ class DescribedServers {
     return [...this.started.values()].map((one) => one.reported());
   }
 
-  /** Starts the server at this position in the file, unless it has been started. Undefined for the default server. */
-  at(index: number): Started | undefined {
-    const described = describedAt(index);
-    if (described === undefined || described === defaultDescription()) return undefined;
+  /** Starts a server of the file, unless it has been started. Undefined for the default server, and for one of a variable. */
+  at(id: ServerId): Started | undefined {
+    const described = typeof id === 'number' ? describedAt(id) : undefined;
+    if (described === undefined || (id === defaultId() && isSingle(described))) return undefined;
     const started =
       this.started.get(described) ??
       startImplicit(described, isSingle(described) ? presetOptions() : {});

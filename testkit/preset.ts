@@ -3,8 +3,9 @@ import type { Socket } from 'node:net';
 import { claimAt, linkByRoute } from '../in-process/connection/claimed-addresses.js';
 import type { ValkeyServer } from '../in-process/index.js';
 import type { ConnectCall } from '../redirect/address-table.js';
-import { describedServers } from './described-servers.js';
-import { serversInUse, wakePreset } from './server-in-use.js';
+import type { ServerId } from '../redirect/routes.js';
+import { idNamed } from './described-servers.js';
+import { keyFor, serversInUse, wakePreset } from './server-in-use.js';
 
 export function linkToPreset(socket: Socket, { address, listener }: ConnectCall): void {
   const route = () => (claimAt(address)?.target ?? (() => serversInUse.defaultAt(address)))();
@@ -15,14 +16,15 @@ export function linkToPreset(socket: Socket, { address, listener }: ConnectCall)
   });
 }
 
-/** Returns the server at this position in the file, or the first node of a cluster. */
-export function startDescribed(index: number): ValkeyServer | undefined {
-  return describedServers.at(index)?.servers[0] ?? serversInUse.defaultServer();
+/** Returns the server, or the first node of a cluster. */
+export function startDescribed(id: ServerId): ValkeyServer | undefined {
+  return serversInUse.described(id)?.servers[0] ?? serversInUse.defaultServer(keyFor(id));
 }
 
-export function presetServer(): ValkeyServer {
+export function presetServer(name?: string): ValkeyServer {
   wakePreset();
-  const server = startDescribed(0);
+  const chosen = name === undefined ? serversInUse.chosenId : undefined;
+  const server = startDescribed(chosen ?? idNamed(name, (one) => `getServer('${one}')`));
   if (server === undefined) throw new Error('Cannot reach the server: it was stopped');
   if (serversInUse.implicitServers.includes(server) && server.port === 0 && !server.isClosed)
     server.listen();

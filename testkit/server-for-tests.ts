@@ -7,11 +7,17 @@ import { Checkpoint } from '../in-process/checkpoint.js';
 import type { Clock, StartedServer, ValkeyServer } from '../in-process/index.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { optionsOfOther } from '../project/plan.js';
+import { addressKey } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
+import type { ServerId } from '../redirect/routes.js';
+import { DEFAULT_ADDRESS, isUsualVariable } from '../redirect/variables.js';
+import { A_STRING, check } from '../runtime/checks.js';
 import {
-  defaultDescription,
-  otherDescription,
+  defaultId,
+  idNamed,
+  isGroup,
   presetOptions,
+  singleDescription,
   startForTests,
   warnOnce,
 } from './described-servers.js';
@@ -19,21 +25,39 @@ import { unref } from './linger.js';
 import { serversInUse, setServer, unsetServer } from './server-in-use.js';
 import { Suite } from './suite.js';
 
+const choice = (name: string): string => `useServer({ server: '${name}' })`;
+
 export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTests<C> {
   readonly suite: Suite = new Suite(this);
   readonly isCluster = false;
   isStopped = false;
-  private options: ServerOptions;
+  private options: ServerOptions = {};
+  private name: string | undefined;
+  private namedId: ServerId | undefined;
   private started: StartedServer | null = null;
   /** Those that stand for further servers of the preset. They share the clock and the resets of the first. */
-  private readonly others = new Map<string, ValkeyServer>();
+  private readonly others = new Map<ServerId, ValkeyServer>();
 
   constructor(options: UseServerOptions) {
+    this.configure(options);
+  }
+
+  private configure({ server: name, ...options }: UseServerOptions): void {
+    if (name !== undefined) check('use a server', 'server', A_STRING, name);
     this.options = this.suite.configure(options);
+    this.name = name;
+    this.namedId = undefined;
+  }
+
+  /** It is looked up at its first use, because the file may load its variables after `useServer`. */
+  get chosenId(): ServerId | undefined {
+    if (this.name !== undefined) this.namedId ??= idNamed(this.name, choice);
+    return this.namedId ?? (this.options.addresses === undefined ? undefined : defaultId());
   }
 
   get server(): ValkeyServer<C> {
     if (this.isStopped) throw new Error('Cannot reach the server: it was stopped');
+    if (this.chosenId === undefined) idNamed(undefined, choice);
     return this.create().server as unknown as ValkeyServer<C>;
   }
 
@@ -42,7 +66,7 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
   start(options?: UseServerOptions): Promise<unknown> {
     if (options !== undefined) {
       return this.stop().then(() => {
-        this.options = this.suite.configure(options);
+        this.configure(options);
         return this.begin();
       });
     }
@@ -80,20 +104,27 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
     return this.started === null ? [] : [this.started.server, ...this.others.values()];
   }
 
-  serverFor(id: string): ValkeyServer | undefined {
+  serverFor(id: ServerId): ValkeyServer | undefined {
     if (this.isStopped) return undefined;
+    if (id === (this.chosenId ?? defaultId())) return this.started?.server;
     return this.others.getOrInsertComputed(id, () => {
-      if (addressGuard.preset?.isUndecided)
+      const main = addressGuard.preset?.servers.find(({ isMain }) => isMain)?.names[0];
+      if (
+        id === addressKey(DEFAULT_ADDRESS) &&
+        this.chosenId === undefined &&
+        main &&
+        !isUsualVariable(main)
+      )
         warnOnce(
-          `${id} has a server of its own, and tests.server is the one that was used first. To choose, pass its address to useServer({ addresses })`,
+          `${id} has a server of its own, and tests.server is that of ${main}. To choose, call ${choice(id)}`,
         );
       const own = {
         ...presetOptions(),
         ...optionsOfOther(this.options, true),
-        clock: this.server.clock,
+        clock: this.create().server.clock,
         listen: false,
       };
-      const { server } = startForTests(own, otherDescription());
+      const { server } = startForTests(own, singleDescription(id));
       unref([server]);
       return server;
     });
@@ -105,7 +136,12 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
 
   create(): StartedServer {
     if (this.started !== null) return this.started;
-    const started = startForTests({ ...presetOptions(), ...this.options }, defaultDescription());
+    const id = this.chosenId ?? defaultId();
+    if (this.name !== undefined && isGroup(id))
+      throw new Error(
+        `Cannot use ${this.name}: it has several nodes. Call getServer('${this.name}')`,
+      );
+    const started = startForTests({ ...presetOptions(), ...this.options }, singleDescription(id));
     this.started = started;
     this.isStopped = false;
     unref([started.server]);
@@ -116,13 +152,17 @@ export class ServerForTests<C extends Clock = Clock> implements Api.ServerForTes
   }
 
   async reopen(keepData = true): Promise<void> {
-    const closed = [this.server, ...this.others.values()].filter(({ isClosed }) => isClosed);
+    const closed = [this.create().server, ...this.others.values()].filter(
+      ({ isClosed }) => isClosed,
+    );
     for (const server of closed) await server.restart({ keepData });
     if (closed.length > 0) serversInUse.arrange();
   }
 
   checkpoints(): Checkpoint[] {
-    return [this.server, ...this.others.values()].map(({ engine }) => new Checkpoint(engine));
+    return [this.create().server, ...this.others.values()].map(
+      ({ engine }) => new Checkpoint(engine),
+    );
   }
 
   async resetTo(checkpoints: readonly Checkpoint[] | null): Promise<void> {

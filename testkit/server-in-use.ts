@@ -15,14 +15,15 @@ import type { Reported } from '../in-process/report/recording.js';
 import { type Address, addressKey } from '../redirect/address.js';
 import { addressGuard, type PresetService } from '../redirect/address-guard.js';
 import { MEMORY_ORDER } from '../redirect/address-table.js';
+import type { ServerId } from '../redirect/routes.js';
 import { SystemClock } from '../runtime/clock.js';
 import { BUILT_IN_MODULES } from '../server/config/module-names.js';
 import {
-  defaultDescription,
+  defaultId,
   describedServers,
-  otherDescription,
   presetOptions,
   type Started,
+  singleDescription,
   startImplicit,
 } from './described-servers.js';
 import { unref } from './linger.js';
@@ -41,8 +42,10 @@ export interface SuiteInUse {
   reported(): readonly Reported[];
   /** Creates the servers, unless they exist or were stopped. Resolves when they are ready. */
   wake(): Promise<void> | null;
-  /** The one that stands for another server of the preset; undefined while they are stopped. */
-  serverFor(id: string): ValkeyServer | undefined;
+  /** The server of the preset that its options have chosen by name or address. */
+  readonly chosenId: ServerId | undefined;
+  /** The one that stands for a server of the preset; undefined while they are stopped. */
+  serverFor(id: ServerId): ValkeyServer | undefined;
   /** @throws {Error} If the suite of another file is running too, because the runner has merged their top levels. */
   rejectOtherFiles(): void;
 }
@@ -163,7 +166,16 @@ class ServersInUse {
   /** Starts the server of the project file that has an address. Undefined if a suite could replace that server. */
   describedAt(address: Address): Started | undefined {
     const server = serviceAt(address)?.server;
-    return typeof server === 'number' ? describedServers.at(server) : undefined;
+    return server === undefined ? undefined : this.described(server);
+  }
+
+  described(id: ServerId): Started | undefined {
+    return id === this.chosenId && singleDescription(id) ? undefined : describedServers.at(id);
+  }
+
+  /** See `SuiteInUse`. */
+  get chosenId(): ServerId | undefined {
+    return this.ownerOf(PRESET)?.chosenId;
   }
 
   /** The startup of the server that no test has asked for, if that has the address. It may have data to load. */
@@ -174,7 +186,8 @@ class ServersInUse {
 
   /** Where clients go whose address no server has. */
   defaultAt(address: Address): RouteTarget | undefined {
-    const { address: served = address, isRest, logins } = serviceAt(address) ?? {};
+    const service = serviceAt(address);
+    const { address: served = address, isRest } = service ?? {};
     const other = this.describedAt(address)?.serverAt(served);
     if (other === undefined) this.suites.at(-1)?.rejectOtherFiles();
     const server = other ?? this.defaultServer(keyOf(address));
@@ -182,8 +195,8 @@ class ServersInUse {
       const open = () => (server as ValkeyServer).web.restAddresses.connectAsDefault();
       return server?.setup.rest && { server, open };
     }
-    const isProvisional = server === this.implicit.get(PROVISIONAL);
-    return server && { server, logins: isProvisional ? 'any' : logins, isDefault: !other };
+    const acceptsAnyLogin = service !== undefined || server === this.implicit.get(PROVISIONAL);
+    return server && { server, acceptsAnyLogin, isDefault: !other };
   }
 
   /** Undefined while the server of the suite is stopped. */
@@ -236,12 +249,7 @@ class ServersInUse {
     const usual = key.startsWith(PRESET)
       ? presetOptions()
       : { modules: key === PROVISIONAL ? BUILT_IN_MODULES : [] };
-    const described =
-      key === PRESET
-        ? defaultDescription()
-        : key.startsWith(OTHER)
-          ? otherDescription()
-          : undefined;
+    const described = key.startsWith(PRESET) ? singleDescription(idOf(key)) : undefined;
     return this.implicit.getOrInsertComputed(key, () => {
       const { nodes, ready } = startImplicit(described, usual);
       this.startups.set(nodes[0], ready);
@@ -292,9 +300,13 @@ export function wakePreset(): void {
 /** The key of the implicit server for an address. */
 function keyOf(address: Address): string {
   const server = serviceAt(address)?.server;
-  if (server === undefined) return addressKey(address);
-  return typeof server === 'string' ? OTHER + server : PRESET;
+  return server === undefined ? addressKey(address) : keyFor(server);
 }
+
+export const keyFor = (id: ServerId): string =>
+  id === defaultId() ? PRESET : OTHER + JSON.stringify(id);
+const idOf = (key: string): ServerId =>
+  key === PRESET ? defaultId() : JSON.parse(key.slice(OTHER.length));
 
 /** Undefined if the preset does not serve the address. */
 function serviceAt(address: Address): PresetService | undefined {
@@ -302,7 +314,7 @@ function serviceAt(address: Address): PresetService | undefined {
 }
 
 function serverOf(suite: SuiteInUse, key: string): ValkeyServer | undefined {
-  return key.startsWith(OTHER) ? suite.serverFor(key.slice(OTHER.length)) : suite.servers[0];
+  return key.startsWith(PRESET) ? suite.serverFor(idOf(key)) : suite.servers[0];
 }
 
 export const serversInUse = new ServersInUse();

@@ -4,7 +4,7 @@ import { runInThisContext } from 'node:vm';
 import { testFile } from '../in-process/connection/test-file.js';
 import { tell } from '../in-process/report/failures.js';
 import { skipping } from '../in-process/start.js';
-import type { ProjectFile } from '../project/project-file.js';
+import { asksToSkip, NO_FILE, type ProjectFile } from '../project/project-file.js';
 import { addressGuard } from '../redirect/address-guard.js';
 import { currentRun } from '../redirect/inheritance.js';
 import { appendEvent } from '../redirect/run-directory.js';
@@ -21,11 +21,7 @@ export const suiteClock = { skips: (): boolean | undefined => undefined };
 
 /** Whether the environment or the project file asks for it, for all tests. */
 function skipsEverywhere(): boolean {
-  const { servers = [] } = (addressGuard.outside?.project?.file ?? {}) as Partial<ProjectFile>;
-  return (
-    (servers[0]?.options.clock ?? process.env.VALKEY_TS_CLOCK) === 'skip' ||
-    servers.some(({ options }) => options.clock === 'skip')
-  );
+  return asksToSkip((addressGuard.outside?.project?.file ?? NO_FILE) as ProjectFile);
 }
 
 /** Whether this process only starts the tests. Its servers, as for a global setup, run in real time. */

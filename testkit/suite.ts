@@ -17,6 +17,7 @@ import { tell } from '../in-process/report/failures.js';
 import type { Reported } from '../in-process/report/recording.js';
 import { type Address, addressKey } from '../redirect/address.js';
 import { addressGuard } from '../redirect/address-guard.js';
+import type { ServerId } from '../redirect/routes.js';
 import { check, type Requirement } from '../runtime/checks.js';
 import { loopIterations } from '../runtime/event-loop.js';
 import { linger } from './linger.js';
@@ -33,7 +34,8 @@ export interface Subject {
   /** Empty while it has no servers. */
   reported(): readonly Reported[];
   /** See `SuiteInUse`. Without it, its first server stands for all. */
-  serverFor?(id: string): ValkeyServer | undefined;
+  serverFor?(id: ServerId): ValkeyServer | undefined;
+  readonly chosenId?: ServerId | undefined;
   /** Creates it, unless it exists. */
   create(): { readonly ready: Promise<void> };
   /** Restarts what a test has closed. */
@@ -140,7 +142,11 @@ export class Suite implements SuiteSteps, SuiteInUse {
     return this.subject.isStopped ? null : this.subject.create().ready;
   }
 
-  serverFor(id: string): ValkeyServer | undefined {
+  get chosenId(): ServerId | undefined {
+    return this.subject.chosenId;
+  }
+
+  serverFor(id: ServerId): ValkeyServer | undefined {
     return this.subject.serverFor ? this.subject.serverFor(id) : this.servers[0];
   }
 

@@ -426,12 +426,6 @@ t.test('only these files keep state that lives as long as the process', async (t
     'project/small-files.ts',
     'redirect/address-guard.ts',
     'redirect/glide.ts',
-    'testkit/watchers/jest.ts',
-    'testkit/watchers/node-test.ts',
-    'testkit/watchers/vitest.ts',
-    'testkit/skip/date-class.ts',
-    'testkit/skip/runner-timers.ts',
-    'testkit/skip/skipping-time.ts',
     'runtime/fatal-signals.ts',
     'runtime/heap.ts',
     'scripting/compiler/compiled-chunks.ts',
@@ -443,8 +437,14 @@ t.test('only these files keep state that lives as long as the process', async (t
     'testkit/loading/loader.ts',
     'testkit/loading/register.ts',
     'testkit/server-in-use.ts',
+    'testkit/skip/date-class.ts',
+    'testkit/skip/runner-timers.ts',
+    'testkit/skip/skipping-time.ts',
     'testkit/skipping.ts',
     'testkit/test-reports.ts',
+    'testkit/watchers/jest.ts',
+    'testkit/watchers/node-test.ts',
+    'testkit/watchers/vitest.ts',
   ]);
 });
 
@@ -522,9 +522,10 @@ const FILE_USERS = {
     'testkit/containers/',
   ],
   'the run directory of exec, which is deleted at exit': [
-    ...['environment', 'exec', 'node-wrapper', 'programs'].map((name) => `cli/exec/${name}.ts`),
+    ...['environment', 'node-wrapper', 'programs', 'run'].map((name) => `cli/exec/${name}.ts`),
     'redirect/',
     'testkit/loading/main-realm.ts',
+    'testkit/skip/early-date.ts',
   ],
 };
 

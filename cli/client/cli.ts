@@ -42,7 +42,10 @@ async function withDefaults(options: CliOptions): Promise<CliOptions> {
   const needsNone = [...ADDRESS_FLAGS, '--cluster', '--help', '--version'].some(
     (flag) => flag in options.flags,
   );
-  if (needsNone || isClientName(PROGRAM_NAME)) return options;
+  const isPlain = needsNone || isClientName(PROGRAM_NAME);
+  if (isPlain && '--server' in options.flags)
+    throw new Error('The option --server needs valkey-ts cli, without an address.');
+  if (isPlain) return options;
   return (await import('../common/project-server.js')).withProjectServer(options);
 }
 

@@ -11,8 +11,9 @@ export const HELP = `Usage: valkey-ts cli [options] [command [argument ...]]
 A client for any Valkey or Redis. Without a command, it reads commands from
 standard input, or shows a prompt. See docs/cli.md.
 
-  -h host, -p port     address of the server (default: the first one of
-                       valkey-ts.config.json, or else 127.0.0.1, 6379)
+  -h host, -p port     address of the server (default: the main server of the
+                       project, or else 127.0.0.1, 6379)
+  --server name        another server of the project
   -s path              Unix socket
   -u url               redis://user:password@host:port/database; rediss:// for TLS
   -a, --pass password  default: $VALKEYCLI_AUTH or $REDISCLI_AUTH

@@ -1,76 +1,81 @@
-/** Where `valkey-ts cli` connects without an address: to the first server of the project, with its login. */
-import { dirname, join } from 'node:path';
-import { developmentDirectory, lastUp, runningUp, upAt } from '../../project/development.js';
-import { PROJECT_FILE, parentsOf } from '../../project/directories.js';
+/** Where `valkey-ts cli` connects without an address: to a server of the project, with its login. */
+import { dirname } from 'node:path';
+import { lastUp, runningUp, upAt } from '../../project/development.js';
+import { projectAt } from '../../project/directories.js';
 import { EnvFiles } from '../../project/env-files.js';
-import { planAddresses } from '../../project/plan.js';
-import { namedIn, realIn } from '../../project/point-variables.js';
-import {
-  type DescribedServer,
-  findProjectFile,
-  NO_FILE,
-  type ProjectFile,
-} from '../../project/project-file.js';
-import { byteString } from '../../protocol/bytes/bytes.js';
+import { describedAs, type PlannedServer, planServers, serverNamed } from '../../project/plan.js';
+import { type DescribedServer, findProjectFile, NO_FILE } from '../../project/project-file.js';
+import { variablesFor } from '../../project/run-variables.js';
+import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { type CliOptions, passwordOf } from '../../protocol/client-arguments.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
-import { type Address, isLocalhost } from '../../redirect/address.js';
+import { type Address, DEFAULT_PORT, isLocalhost } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
-import { runNamedIn } from '../../redirect/node-options.js';
-import { inheritedRoutes, ROUTES_VARIABLE } from '../../redirect/routes.js';
-import type { Env } from '../../redirect/variables.js';
-import { isThere, orElse } from '../../runtime/probes.js';
+import { inheritedRoutes, type NamedServer } from '../../redirect/routes.js';
+import { orElse } from '../../runtime/probes.js';
 
 type Flags = CliOptions['flags'];
 
-/** @throws {Error} When the file is invalid, or the project's server is not on this machine or does not run. */
+/** @throws {Error} When the file is invalid, or the server is not chosen, not on this machine, or does not run. */
 export function withProjectServer(options: CliOptions): CliOptions {
   // A health check may run in a directory that has been deleted.
   const cwd = orElse(undefined, () => process.cwd());
   if (cwd === undefined) return options;
-  const isUnderExec = runNamedIn(process.env.NODE_OPTIONS) !== undefined;
-  const isInRun = isUnderExec || Boolean(process.env[ROUTES_VARIABLE]);
-  const mode = isInRun && !inheritedRoutes().run?.isUp ? 'test' : 'development';
-  const hasFile = parentsOf(cwd).some((one) => isThere(join(one, PROJECT_FILE)));
-  const env = hasFile ? { ...new EnvFiles(cwd, mode).preferred, ...process.env } : {};
+  const { ports, run } = inheritedRoutes();
+  const { data } = projectAt(cwd);
   // A test must not find `up`.
-  const up = isInRun ? undefined : runningUp(developmentDirectory(cwd));
-  const read = (): ProjectFile => (hasFile && findProjectFile(cwd, env)) || NO_FILE;
-  // Then the file has only the login, for which the server asks if it is missing.
-  const file = up === undefined ? read() : orElse(NO_FILE, read);
-  const first = file.servers[0] as DescribedServer;
-  const { host, port } = up?.addresses[0] ?? addressIn(file, env, isUnderExec);
-  if (!isInRun && up === undefined) rejectStranger(cwd, port);
-  if (file === NO_FILE && up === undefined) return options;
+  const running = ports ? run?.servers : runningUp(data)?.servers;
+  const isTest = ports !== undefined && !run?.isUp;
+  const readFiles = () => (isTest ? new EnvFiles(cwd) : new EnvFiles(dirname(data), 'development'));
+  const read = () => findProjectFile(cwd, { ...readFiles().preferred, ...process.env });
+  // Running servers need the file only for the login, and ask for that if it is missing.
+  const file = running ? orElse(NO_FILE, read) : read();
+  const given = options.flags['--server'];
+  const choose = <T extends Omit<NamedServer, 'address'>>(all: readonly T[]): T =>
+    serverNamed(all, given && fromByteString(given), (name) => `--server ${name}`);
+  // Without a project file, a server that happens to have the address of a variable is not known to be the project's.
+  if (!running && file === NO_FILE && given === undefined) {
+    if (!ports) rejectStranger(cwd, data, DEFAULT_PORT);
+    return options;
+  }
+  const planned = (): NamedServer => {
+    const { named } = variablesFor(file, readFiles(), () => false);
+    const server = choose(planServers(file, named, { atDefault: isTest ? 'separate' : 'none' }));
+    return { ...server, address: addressOf(server, ports !== undefined) };
+  };
+  const { address, id, isCluster } = running ? choose(running) : planned();
+  const { host, port } = address;
+  if (!ports && !running) rejectStranger(cwd, data, port);
   const flags: Flags = {
     ...(port === 0 ? { '-s': byteString(host) } : { '-h': host, '-p': `${port}` }),
-    ...((up ?? first).isCluster && port !== 0 && { '-c': '-c' }),
-    ...(passwordOf(options) === undefined && loginOf(first, options.flags['--user'])),
+    ...(isCluster && port !== 0 && { '-c': '-c' }),
+    ...(passwordOf(options) === undefined &&
+      loginOf(describedAs(id, file), options.flags['--user'])),
   };
   return { ...options, flags: { ...options.flags, ...flags } };
 }
 
-/** A remote host only under `exec`, which redirects it: the file may list that of production, so that tests stand in for it. */
-function addressIn(file: ProjectFile, env: Env, isUnderExec: boolean): Address {
-  const first = file.servers[0] as DescribedServer;
-  const tlsPort = Number(settingOf(first, 'tls-port'));
-  const table = planAddresses(file, { agreed: namedIn([env], file), real: realIn(env, file) });
-  const address = table.find(
+/** A remote host only if this process is redirected: the file may list that of production, so that tests stand in for it. */
+function addressOf(server: PlannedServer, isRedirected: boolean): Address {
+  const tlsPort = Number(settingOf(server, 'tls-port'));
+  const address = server.rows.find(
     (one) =>
-      one.server === 0 && !one.isRest && one.port !== tlsPort && (isUnderExec || isLocal(one)),
+      !one.isRest &&
+      one.port !== tlsPort &&
+      (isRedirected || (isLocal(one) && (server.hasUsualAddresses || one.source === 'file'))),
   );
   if (address !== undefined)
     return isLocalhost(address) ? { ...address, host: LOOPBACK_ADDRESS } : address;
   throw new Error(
-    `${first.origin} has no plain address on this machine. Start it with valkey-ts up, or pass -h and -p.`,
+    `${server.origin || server.names[0]} has no plain address on this machine. Start it with valkey-ts up, or pass -h and -p.`,
   );
 }
 
 /** For a project whose `up` does not run. @throws {Error} When the port is another project's, or not the one that it had. */
-function rejectStranger(cwd: string, port: number): void {
-  const last = lastUp(developmentDirectory(cwd));
+function rejectStranger(cwd: string, data: string, port: number): void {
   const other = upAt(port, cwd);
-  if (other === undefined && (last?.addresses.some((one) => one.port === port) ?? true)) return;
+  const hadPort = lastUp(data)?.addresses.some((one) => one.port === port) ?? true;
+  if (other === data || (other === undefined && hadPort)) return;
   throw new Error(
     `The servers of this project do not run${other ? `, and port ${port} is that of ${dirname(other)}` : ''}. Start them with valkey-ts up -d, or pass -p.`,
   );

@@ -6,7 +6,7 @@ const SWITCHES = ['-v', '--version', '-h', '--help', '--licenses', '--check-syst
 export const SUBCOMMANDS = ['cli', 'down', 'exec', 'init', 'status', 'up'];
 const RUNNERS = ['down', 'exec', 'status', 'up'] as const;
 
-export type Runner = (typeof RUNNERS)[number];
+type Runner = (typeof RUNNERS)[number];
 
 /** Rewrites `help`, `help exec` and `--help exec`. A configuration file with one of those names comes first. */
 export function withHelpSwitch(program: string, args: readonly string[]): readonly string[] {
@@ -33,7 +33,7 @@ export function isSwitch(args: readonly string[]): boolean {
   );
 }
 
-/** The subcommand of cli/exec/ that the arguments are for. Without `--`, a configuration file of that name comes first. */
+/** The subcommand of cli/exec/ or cli/up/ that the arguments are for. Without `--`, a configuration file of that name comes first. */
 export function runnerOf(args: readonly string[]): Runner | undefined {
   const name = RUNNERS.find((one) => one === args[0]);
   if (name === undefined) return undefined;

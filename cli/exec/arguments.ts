@@ -1,7 +1,8 @@
 /** Reads the arguments of `valkey-ts exec` and `up`: the settings of the standalone server, then `--` and a command. */
 
 import { resolve } from 'node:path';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
+import type { RunMode } from '../../project/env-files.js';
 import { byteString, fromByteString } from '../../protocol/bytes/bytes.js';
 import { VERSION } from '../../runtime/version.js';
 import { Config } from '../../server/config/config.js';
@@ -17,7 +18,7 @@ import type { Declarations } from './owners.js';
 import { splitArguments } from './split-arguments.js';
 
 export interface ExecArguments extends LoadedConfiguration {
-  readonly isUp: boolean;
+  readonly mode: RunMode;
   /** Only `up` needs none. */
   readonly command: readonly [string, ...string[]] | null;
   /** Has the values of `parameters`, and the settings of modules. */
@@ -28,7 +29,7 @@ export interface ExecArguments extends LoadedConfiguration {
   readonly given: readonly unknown[];
   readonly declared: Declarations;
   readonly detaches: boolean;
-  /** The arguments without `-d`. */
+  /** The options, without `-d`. */
   readonly inForeground: readonly string[];
   /** `--strict`. */
   readonly failsOnRejections: boolean;
@@ -50,65 +51,31 @@ interface OwnOptions extends Partial<Declarations> {
   readonly strict?: true;
 }
 
-const EXEC_HELP = `
-All settings of the server work here too, such as --emulate redis@7.0, --bundle,
---requirepass or --shards 3. They override valkey-ts.config.json.
-
-The command gets REDIS_URL, REDIS_HOST, REDIS_PORT and the same variables with
-VALKEY_. Each other address of a Redis in a variable, also in the .env files for
-tests, gets a server of its own. Node processes reach the first at localhost:6379,
-and their requests to other servers are rejected. With --listen, clients in any
-language reach it there. The command does not start beside another server.
-See docs/exec.md.
-
-With VALKEY_TS_REPORT=directory, each failed test leaves an HTML report there.
-
-Examples:
-  valkey-ts exec -- npm test
-  valkey-ts exec --listen --emulate redis@7.0 -- pytest
-`;
-
-const UP_HELP = `
-Serves the servers of valkey-ts.config.json, or one at localhost:6379. Every write
-is kept, and tests do not see it. All settings of the server work here too, such
-as --bundle or --requirepass. A command gets what it would from exec, and uses the
-servers if they already run. See docs/up.md.
-
-Examples:
-  valkey-ts up -d
-  valkey-ts up -- npm run dev
-  valkey-ts status
-  valkey-ts down --volumes
-`;
-
-const SUBCOMMANDS = {
-  exec: {
-    usage: '[server options] -- command [argument ...]',
-    description: 'Starts a server, runs the command, and exits with its exit code.',
-    dir: 'keep the data in this directory between runs (default: keep nothing)',
-    port: 'TCP port on 127.0.0.1 (default: a free one)',
-    help: EXEC_HELP,
-  },
-  up: {
-    usage: '[server options] [-- command [argument ...]]',
-    description: "Runs the project's development servers until Ctrl+C, down, or the command's end.",
-    dir: 'keep the data in this directory (default: .valkey, beside the project file)',
-    port: "TCP port on 127.0.0.1 instead of the first server's",
-    help: UP_HELP,
-  },
-};
-const LOSES_WRITES = /^(appendonly "?no|appendfsync "?no)\b/im;
-
-type Subcommand = keyof typeof SUBCOMMANDS;
+/** What differs between `exec` and `up`. */
+export interface Subcommand {
+  readonly name: string;
+  readonly mode: RunMode;
+  /** These five are texts of the help. */
+  readonly usage: string;
+  readonly description: string;
+  readonly dir: string;
+  readonly port: string;
+  readonly help: string;
+  /** The options that the help omits. */
+  readonly hidden: readonly string[];
+  readonly needsCommand: boolean;
+  /** Completes "does not support". */
+  unsupported(args: ExecArguments): string | false;
+}
 
 /**
  * Exits after `--help`, or if the command is missing.
  *
  * @throws {Error} When a setting is invalid.
  */
-export function readArguments(name: Subcommand, args: readonly string[]): ExecArguments {
-  const isUp = name === 'up';
-  const program: Command = programFor(name);
+export function readArguments(subcommand: Subcommand, args: readonly string[]): ExecArguments {
+  const { mode, name, needsCommand, unsupported } = subcommand;
+  const program: Command = programFor(subcommand);
   // A configuration file must come first.
   const isFileSecond = /^(-d|--detach)$/.test(args[0] ?? '') && /\.conf$/i.test(args[1] ?? '');
   const { command, options } = splitArguments(
@@ -119,15 +86,11 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
   const own = program.opts<OwnOptions>();
   const { detach, dir, explain, port } = own;
   const reject = (what: string) => program.error(`error: ${name} does not support ${what}`);
-  if (isUp && own.listen === false) reject('--no-listen');
-  if (isUp && own.isolate) reject('--isolate');
-  if (detach && (file || !isUp))
-    reject(`-d${isUp ? ' with a command. Run up -d, and then up -- command' : ''}`);
   if (program.args.includes('--sentinel'))
     reject('--sentinel. Give a server the key "sentinel" in valkey-ts.config.json');
   if (program.args.at(0) === '-' || program.args.at(-1) === '-')
     reject('settings on standard input');
-  const canRun = isUp || Boolean(file ?? explain);
+  const canRun = !needsCommand || Boolean(file ?? explain);
   const createsDir = dir !== undefined && canRun && !explain;
   if (dir && createsDir) makeDirectory(dir);
   const settings = [
@@ -138,15 +101,11 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
   const config = new Config();
   const loaded = loadSettings(program, config, settings);
   if (dir && explain) config.moveData(resolve(dir));
-  if (!canRun) program.error("error: missing the command to run, which must follow '--'");
   if (loaded.shardLines.join !== undefined) reject('--join');
-  const [loss] = (isUp && LOSES_WRITES.exec(loaded.lines)) || [];
-  if (loss)
-    reject(`--${loss.replace('"', '')}, because it always keeps its data. Use exec --listen`);
   const values = loaded.parameters.toSorted().map((one) => [one, config.text(one)]);
-  return {
+  const read: ExecArguments = {
     ...loaded,
-    isUp,
+    mode,
     command: file ? [file, ...rest] : null,
     config,
     parameters: dir && explain ? [...loaded.parameters, 'dir'] : loaded.parameters,
@@ -161,9 +120,13 @@ export function readArguments(name: Subcommand, args: readonly string[]): ExecAr
     failsOnRejections: Boolean(own.strict),
     isolates: Boolean(own.isolate),
     explains: Boolean(explain),
-    listen: isUp || own.listen,
+    listen: own.listen,
     programs: own.programs,
   };
+  const problem = unsupported(read);
+  if (problem) reject(problem);
+  if (!canRun) program.error("error: missing the command to run, which must follow '--'");
+  return read;
 }
 
 function readMove(text: string, earlier: Declarations['moved'] = []): Declarations['moved'] {
@@ -172,19 +135,11 @@ function readMove(text: string, earlier: Declarations['moved'] = []): Declaratio
   return [...earlier, [from, to]];
 }
 
-function programFor(name: Subcommand): Command {
-  const { description, dir, help, port, usage } = SUBCOMMANDS[name];
-  const forExec = (flags: string, text: string): Option =>
-    new Option(flags, text).hideHelp(name !== 'exec');
-  return new Command(`valkey-ts ${name}`)
+function programFor({ description, dir, help, hidden, name, port, usage }: Subcommand): Command {
+  const program = new Command(`valkey-ts ${name}`)
     .usage(usage)
     .description(description)
-    .addOption(
-      new Option(
-        '-d, --detach',
-        'run in the background, and return when the servers answer',
-      ).hideHelp(name !== 'up'),
-    )
+    .option('-d, --detach', 'run in the background, and return when the servers answer')
     .option('--dir <path>', dir)
     .option(
       '--moved <old=new>',
@@ -197,15 +152,11 @@ function programFor(name: Subcommand): Command {
       (one, all: string[] = []) => [...all, one],
     )
     .option('--port <number>', port)
-    .addOption(
-      forExec('--listen', 'open real sockets at the served addresses (default: localhost:6379)'),
-    )
-    .addOption(
-      forExec('--no-listen', 'start beside a real server, because all clients run in Node'),
-    )
-    .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to the end of PATH')
+    .option('--listen', 'open real sockets at the served addresses (default: localhost:6379)')
+    .option('--no-listen', 'start beside a real server, because all clients run in Node')
+    .option('--programs', 'add redis-cli, redis-server, valkey-cli and others to PATH')
     .option('--no-programs', 'override "programs" in valkey-ts.config.json')
-    .addOption(forExec('--isolate', 'give each Node test worker its own copy of the server'))
+    .option('--isolate', 'give each Node test worker its own copy of the server')
     .option('--explain', 'print the servers, and where each variable leads; start nothing')
     .option('--strict', 'fail if a rule, a pinned version or a missing module rejects a request')
     .helpOption('-h, --help', 'print this help and exit')
@@ -213,6 +164,8 @@ function programFor(name: Subcommand): Command {
     .showHelpAfterError(`Usage: valkey-ts ${name} ${usage}`)
     .allowUnknownOption()
     .allowExcessArguments();
+  for (const option of program.options) option.hideHelp(hidden.includes(option.long as string));
+  return program;
 }
 
 /** Exits if an option is invalid. The standalone server would report that as a line of a configuration file. */

@@ -21,7 +21,7 @@ import type { PortRoute, Routes } from '../../redirect/routes.js';
 import { markDown } from '../../redirect/run-directory.js';
 import { reservePort } from '../../runtime/listen.js';
 import type { SocketTransport } from '../../server/network/socket-transport.js';
-import type { RunningServer } from './servers.js';
+import type { RunningServer } from './running-server.js';
 
 /** In the same reserved block as the stand-ins of address-guard.ts. */
 const PREFIX = '240.1.';

@@ -4,16 +4,14 @@ import { join, relative } from 'node:path';
 import { planIn, planWith } from '../../in-process/plan-settings.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { takeLock } from '../../persistence/system-lock.js';
-import { readTextFile } from '../../persistence/text-file.js';
 import { hasData } from '../../project/data-directory.js';
 import { isOfUp, writeRecord } from '../../project/development.js';
-import { fromByteString } from '../../protocol/bytes/bytes.js';
+import { shellWord } from '../../project/invocation.js';
 import { addressKey } from '../../redirect/address.js';
 import { isUsualVariable } from '../../redirect/variables.js';
-import { isThere, orElse } from '../../runtime/probes.js';
+import { isThere } from '../../runtime/probes.js';
 import { DATA_NAMES } from '../../server/config/file-path.js';
 import type { ExecArguments } from './arguments.js';
-import { shellQuoted } from './node-wrapper.js';
 import {
   type Assignment,
   assign,
@@ -24,17 +22,16 @@ import {
   labelAmong,
   labelOf,
 } from './owners.js';
-import type { PlannedServer, RunPlan } from './run-plan.js';
+import type { RunPlan } from './run-plan.js';
+import { DIRECTORY, ROOT, readRecord, SERVERS_RECORD } from './servers-record.js';
+import type { ExecSetup } from './setup.js';
 
-const SERVERS_RECORD = 'valkey-ts-servers.json';
-const ROOT = '.';
-const DIRECTORY = /^(\.|server-[\w.-]+)$/;
 /** The mark of a first server that has its address from the usual variables. */
 const USUAL = '$REDIS_URL';
 
 export interface DataPlaces {
   /** Those of the plan, each with its own `dir`. */
-  readonly servers: readonly PlannedServer[];
+  readonly servers: readonly ExecSetup[];
   /** A line for each directory whose server is gone. */
   readonly notes: readonly string[];
   /** Call it before the servers start, and again when they have stopped. @param isEmpty - For each, whether it is empty. */
@@ -43,8 +40,8 @@ export interface DataPlaces {
 
 /** The directory that several servers may share; undefined if none keeps data, or each has its own `dir`. */
 function rootOf({ servers }: RunPlan, { hasDir }: ExecArguments): string | undefined {
-  const { keepsData, plan } = (servers[0] as PlannedServer).setup;
-  const isShared = servers.some(({ id, setup }) => typeof id === 'string' && setup.keepsData);
+  const { keepsData, plan } = servers[0] as ExecSetup;
+  const isShared = servers.some((one) => typeof one.described.id === 'string' && one.keepsData);
   const dir = plan.config.path('dir');
   return hasDir || (keepsData && (isShared || isThere(join(dir, SERVERS_RECORD))))
     ? dir
@@ -53,9 +50,7 @@ function rootOf({ servers }: RunPlan, { hasDir }: ExecArguments): string | undef
 
 /** With `--save ''`, a directory is only read. */
 const writes = ({ servers }: RunPlan): boolean =>
-  servers.some(
-    ({ setup: { plan } }) => plan.config.values.appendonly || plan.config.values.save.length > 0,
-  );
+  servers.some(({ plan }) => plan.config.values.appendonly || plan.config.values.save.length > 0);
 
 /** Keeps other runs away from the record until this process exits. @throws {Error} When another one has it. */
 export function lockPlaces(plan: RunPlan, args: ExecArguments): void {
@@ -76,7 +71,8 @@ export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
     return { servers: plan.servers, notes: [], record() {} };
   }
   const sharing = plan.servers.filter(
-    ({ id, setup }) => args.hasDir || id === 0 || (typeof id === 'string' && setup.keepsData),
+    ({ described: { id }, keepsData }) =>
+      args.hasDir || id === 0 || (typeof id === 'string' && keepsData),
   );
   const identities = sharing.map((one) => identityOf(one, plan));
   const names = sharing.flatMap(filesOf);
@@ -97,9 +93,9 @@ export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
   const servers = plan.servers.map((one) => {
     const index = sharing.indexOf(one);
     const directory = directories[index] ?? ROOT;
-    const own = directory === ROOT ? one.setup.plan : planIn(one.setup.plan, directory);
+    const own = directory === ROOT ? one.plan : planIn(one.plan, directory);
     const files = isOfUp(root) ? holdings.get(identities[index] as Identity)?.files : undefined;
-    return withFiles({ ...one, setup: { ...one.setup, plan: own } }, files, notes);
+    return withFiles({ ...one, plan: own }, files, notes);
   });
   const kept = unused.map((one) => asUnused(one, identities));
   const record = (isEmpty: readonly boolean[] = []): void => {
@@ -107,15 +103,18 @@ export function placeData(plan: RunPlan, args: ExecArguments): DataPlaces {
     const inUse = identities.map((one, i) => ({
       ...one,
       directory: directories[i],
-      files: filesOf(servers.find(({ id }) => id === sharing[i]?.id) as PlannedServer),
+      files: filesOf(
+        servers.find(({ described }) => described === sharing[i]?.described) as ExecSetup,
+      ),
+      former: assignment.former.get(one),
       isInUse: true,
-      isEmpty: isEmpty[plan.servers.indexOf(sharing[i] as PlannedServer)] || undefined,
+      isEmpty: isEmpty[plan.servers.indexOf(sharing[i] as ExecSetup)] || undefined,
     }));
     const text = `${JSON.stringify({ servers: [...inUse, ...kept] }, null, 2)}\n`;
     writeRecord(join(root, SERVERS_RECORD), text);
   };
   const noteOf = (one: Holding): string =>
-    `no server has the data in ${pathOf(one)}. To use it, restore its entry, or pass --moved ${quoted(`${labelAmong(one, kept)}=SERVER`)}`;
+    `no server has the data in ${pathOf(one)}. To use it, restore its entry, or pass --moved ${shellWord(`${labelAmong(one, kept)}=SERVER`)}`;
   return {
     servers,
     notes: [...notes, ...kept.filter(({ isEmpty }) => !isEmpty).map(noteOf)],
@@ -130,11 +129,13 @@ function doubtError(
 ): Error {
   const choices = doubtful.flatMap((one) => {
     const label = labelAmong(one, all);
-    const to = candidates.map((server) => `    --moved ${quoted(`${label}=${labelOf(server)}`)}`);
+    const to = candidates.map(
+      (server) => `    --moved ${shellWord(`${label}=${labelOf(server)}`)}`,
+    );
     return [
       `  For the data of ${label} in ${pathOf(one)}:`,
       ...to,
-      `    --removed ${quoted(label)}`,
+      `    --removed ${shellWord(label)}`,
     ];
   });
   return new Error(
@@ -146,34 +147,28 @@ function doubtError(
   );
 }
 
-const filesOf = ({ setup }: PlannedServer): string[] =>
-  DATA_NAMES.map((name) => setup.plan.config.path(name));
+const filesOf = ({ plan }: ExecSetup): string[] => DATA_NAMES.map((name) => plan.config.path(name));
 
 /** Under `up`, a server keeps the names of its files, or it would start empty or from older ones. */
 function withFiles(
-  server: PlannedServer,
+  server: ExecSetup,
   files: readonly string[] | undefined,
   notes: string[],
-): PlannedServer {
+): ExecSetup {
   if (files === undefined || files.join() === filesOf(server).join()) return server;
   const plan = planWith(
-    server.setup.plan,
+    server.plan,
     new Map(DATA_NAMES.map((name, i) => [name, files[i] as string])),
   );
   notes.push(
     `${plan.config.path('dir')} keeps the names of its files: ${files.join(', ')}. New ones apply after down --volumes`,
   );
-  return { ...server, setup: { ...server.setup, plan } };
+  return { ...server, plan };
 }
 
-const quoted = (text: string): string => (/^[\w=:./-]+$/.test(text) ? text : shellQuoted(text));
-
-function identityOf(
-  { id, setup: { described } }: PlannedServer,
-  { table, variables }: RunPlan,
-): Identity {
-  const { hasUsualAddresses, name, options, sentinel, templates = [] } = described;
-  const rows = table.filter(({ server }) => server === id).map(addressKey);
+function identityOf({ described }: ExecSetup, { planned: variables }: RunPlan): Identity {
+  const { hasUsualAddresses, id, name, options, sentinel, templates = [] } = described;
+  const rows = described.rows.map(addressKey);
   const own = variables.named.agreed.filter(
     (one) =>
       hasUsualAddresses &&
@@ -202,29 +197,13 @@ function identityOf(
   };
 }
 
-/** @throws {Error} When it is damaged. */
-function readRecord(root: string): Holding[] | undefined {
-  const path = join(root, SERVERS_RECORD);
-  if (new SystemDisk().stat(path) === null) return undefined;
-  const text = fromByteString(readTextFile(path));
-  const servers: unknown = orElse(undefined, () => JSON.parse(text).servers);
-  const isValid = (one: Holding | null): boolean =>
-    DIRECTORY.test(one?.directory ?? '') &&
-    Array.isArray(one?.marks) &&
-    Array.isArray(one.addresses);
-  if (Array.isArray(servers) && servers.every(isValid)) return servers;
-  throw new Error(
-    `${path} is damaged. Restore it. Or delete it, and say with --moved whose each directory is`,
-  );
-}
-
 /**
  * Without a record, as after version 2.0.0, the first server has `root`, and the others have `server-1` and so on. The first one also
  * stood for the addresses in all variables.
  */
 function byPosition(
   root: string,
-  servers: readonly PlannedServer[],
+  servers: readonly ExecSetup[],
   identities: readonly Identity[],
 ): Holding[] {
   const found = new SystemDisk()
@@ -233,7 +212,7 @@ function byPosition(
       (name) =>
         /^server-\d+$/.test(name) || (DIRECTORY.test(name) && hasData(join(root, name), [])),
     );
-  const listed = identities.filter((_, i) => typeof servers[i]?.id === 'number');
+  const listed = identities.filter((_, i) => typeof servers[i]?.described.id === 'number');
   const expected = listed.map((_, i) => (i === 0 ? ROOT : `server-${i}`));
   // `up` has created a directory for each server, so another number of them shows an edit.
   const isEdited =

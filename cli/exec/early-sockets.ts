@@ -9,7 +9,7 @@ import { ipsOf } from '../../redirect/local-servers.js';
 import { type Endpoint, listenPaused } from '../../runtime/listen.js';
 import type { OpenedSockets } from '../../server/context/network.js';
 import { backlogOf } from '../../server/network/bind-addresses.js';
-import type { PlannedServer } from './run-plan.js';
+import type { ExecSetup } from './setup.js';
 import { isWithoutIpv6 } from './sockets.js';
 
 type Accept = (accepted: net.Socket) => void;
@@ -27,13 +27,23 @@ export class EarlySockets implements OpenedSockets {
   /** Null when the engines are ready for clients. */
   private waiting: (readonly [EarlySocket, net.Socket])[] | null = [];
 
-  /** Opens the ports of a single server without a Unix socket. @returns Its own port. @throws {Error} The system's error. */
-  async open({ listening, setup }: PlannedServer): Promise<number> {
-    const backlog = backlogOf(setup.plan.config);
-    const wanted = listening.nodePorts[0] ?? setup.options.port ?? 0;
+  /** For single servers without a Unix socket. @returns The own port of each; undefined if any port cannot be opened. */
+  async openAll(servers: readonly ExecSetup[]): Promise<number[] | undefined> {
+    try {
+      return await Array.fromAsync(servers, (one) => this.open(one));
+    } catch {
+      // The engine tries again, and then reports the failure or chooses another port.
+      this.close();
+      return undefined;
+    }
+  }
+
+  private async open({ nodePorts, options, plan, sockets }: ExecSetup): Promise<number> {
+    const backlog = backlogOf(plan.config);
+    const wanted = nodePorts[0] ?? options.port ?? 0;
     const own = { host: LOOPBACK_ADDRESS, port: wanted };
     const port = await this.listen(own, backlog);
-    for (const address of listening.sockets) {
+    for (const address of sockets) {
       for (const host of ipsOf(address)) {
         if (host === own.host && address.port === port) continue;
         await this.listen({ host, port: address.port }, backlog).catch((error) => {

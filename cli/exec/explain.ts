@@ -1,9 +1,13 @@
 /** `--explain`: the plan of a run as text. It shows addresses, and no other part of a value, which could be a password. */
 import { relative } from 'node:path';
-import { isListedIn, namedIn, pointVariables } from '../../project/point-variables.js';
+import { tell } from '../../in-process/report/failures.js';
+import { isListedIn, namedIn } from '../../project/point-variables.js';
 import { type Address, addressKey, formatAddress } from '../../redirect/address.js';
 import type { ServerId } from '../../redirect/routes.js';
 import { addressesIn, type Env, type NamedAddress, namesOf } from '../../redirect/variables.js';
+import type { ExecArguments } from './arguments.js';
+import { placeData } from './data-places.js';
+import { pointedVariables } from './environment.js';
 import type { RunPlan } from './run-plan.js';
 import { hasNodes } from './setup.js';
 
@@ -14,16 +18,31 @@ const SOURCES = {
   default: 'default',
 };
 
-export function explanationOf(plan: RunPlan): string {
-  const { file, servers, table } = plan;
-  const titleOf = (id: ServerId): string => {
-    const index = servers.findIndex((one) => one.id === id);
-    return servers[index]?.setup.described.name ?? `server ${index + 1}`;
-  };
-  const ofServers = servers.map(({ id, listening, setup }) => [
-    titleOf(id),
+/** @param check - Throws what would stop the run. */
+export async function explain(
+  plan: RunPlan,
+  args: ExecArguments,
+  check: () => Promise<void>,
+): Promise<void> {
+  let { servers } = plan;
+  try {
+    ({ servers } = placeData(plan, args));
+    await check();
+  } catch (error) {
+    tell(`a run would be rejected: ${(error as Error).message}`);
+  }
+  process.stdout.write(explanationOf({ ...plan, servers }));
+}
+
+function explanationOf(plan: RunPlan): string {
+  const { file, servers } = plan;
+  const table = servers.flatMap(({ described }) => described.rows);
+  const titleOf = (id: ServerId): string =>
+    servers.find(({ described }) => described.id === id)?.described.names[0] as string;
+  const ofServers = servers.map((setup) => [
+    titleOf(setup.described.id) + (setup.described.isMain ? ' (main)' : ''),
     setup.described.sentinel ? 'with Sentinels' : hasNodes(setup) ? 'cluster' : 'single',
-    listening.sockets.map(formatAddress).join(', ') || `${setup.options.port ?? 'a free port'}`,
+    setup.sockets.map(formatAddress).join(', ') || `${setup.options.port ?? 'a free port'}`,
     setup.keepsData ? setup.plan.config.path('dir') : 'not kept',
   ]);
   const ofAddresses = [
@@ -42,11 +61,11 @@ export function explanationOf(plan: RunPlan): string {
   ].join('\n');
 }
 
-function variableLines(
-  { file, table, variables }: RunPlan,
-  titleOf: (id: ServerId) => string,
-): string[][] {
-  const { env, files, ofFiles, unset } = variables;
+function variableLines(plan: RunPlan, titleOf: (id: ServerId) => string): string[][] {
+  const { file, servers, variables } = plan;
+  const { env, files, ofFiles } = variables;
+  const table = servers.flatMap(({ described }) => described.rows);
+  const main = servers.find(({ described }) => described.isMain)?.described.id ?? 0;
   const sources = [['the environment', process.env], ...files.files()] as [string, Env][];
   const rowAt = (address?: Address) =>
     table.find((one) => address && addressKey(one) === addressKey(address));
@@ -56,7 +75,7 @@ function variableLines(
     const destinationOf = ({ address, name }: NamedAddress): string => {
       if (!served.includes(address && addressKey(address))) return 'the real server';
       const row = rowAt(address);
-      const title = titleOf(row?.server ?? 0);
+      const title = titleOf(row?.server ?? main);
       if (ofFiles.disputed.includes(name)) return `${title} (not set: each package loads its own)`;
       return seen.has(name) ? `${row ? title : 'rejected'} (overridden)` : title;
     };
@@ -72,21 +91,17 @@ function variableLines(
     for (const name of all.flatMap(namesOf)) seen.add(name);
     return own;
   });
-  const all = { ...env };
-  const first = table.find(({ server }) => server === 0) as Address;
-  const served = (address: Address) => rowAt(address) && address;
-  pointVariables(all, file, unset, {
-    first,
+  const all = pointedVariables(plan, {
+    main: table.find(({ server }) => server === main) as Address,
     isOwn: () => false,
-    listens: Boolean(file.listen),
     password: () => '',
-    served,
+    served: (address) => rowAt(address) && address,
   });
   const added = addressesIn(all).flatMap((named) => {
     const names = namesOf(named).filter((name) => name in all && !env[name]);
     return names.length === 0
       ? []
-      : [[names.join(', '), 'added', '', titleOf(rowAt(named.address)?.server ?? 0)]];
+      : [[names.join(', '), 'added', '', titleOf(rowAt(named.address)?.server ?? main)]];
   });
   return [...lines, ...added];
 }

@@ -8,7 +8,6 @@ import { type RunEvent, readEvents } from '../../redirect/run-directory.js';
 import { SystemClock } from '../../runtime/clock.js';
 import type { Client } from '../../server/clients/state/client.js';
 import type { SocketTransport } from '../../server/network/socket-transport.js';
-import { missingPrograms } from './missing-programs.js';
 
 type Tell = (text: string) => void;
 
@@ -16,10 +15,8 @@ type Tell = (text: string) => void;
 const CHECK_INTERVAL_MS = 5000;
 const MAX_WARNINGS = 3;
 const MAX_NAMED_ADDRESSES = 10;
-/** The exit code of a shell that cannot find a program. Higher ones stand for signals. */
+/** The exit code of a shell that cannot find a program. */
 const NOT_FOUND = 127;
-const PASSWORD_HINT =
-  'a login was rejected. If it should work, give its server "config": {"requirepass": ...} or "users" in valkey-ts.config.json. --requirepass sets one password for all servers';
 const SHARED_HINT =
   'a process used the shared server while workers ran, so it did not see their data. If it is the application under test, start it from each test file instead of globalSetup, or remove --isolate';
 
@@ -28,7 +25,6 @@ export class Hints {
   private readonly servers = new Set<ValkeyServer>();
   private readonly tell: Tell;
   private readonly toldAddresses = new Set<string>();
-  private hasToldOfLogin = false;
   private readonly toldWarnings = new Set<string>();
   private hadClient = false;
 
@@ -52,11 +48,6 @@ export class Hints {
     engine.clients.whenGone((client) => {
       this.hadClient ||= isOfCommand(client);
     });
-    engine.authentication.onRejected = (client) => {
-      if (this.hasToldOfLogin || !isOfCommand(client)) return;
-      this.hasToldOfLogin = true;
-      this.tell(PASSWORD_HINT);
-    };
   }
 
   /** Whether a client other than the console is connected. */
@@ -71,22 +62,15 @@ export class Hints {
   }
 
   /** Call it when the command has exited with `code`. */
-  finish(
-    events: readonly RunEvent[],
-    { listening, run }: Routes,
-    command: readonly string[],
-    code: number,
-  ): void {
+  finish(events: readonly RunEvent[], { listening, run }: Routes, code: number): void {
     this.tellUnreachable(unreachableIn(events));
     this.tellWarnings(events);
     const wasUsed =
       this.hadClient ||
       this.clients.length > 0 ||
       events.some(({ kind }) => kind === 'server-started');
-    const mayMissProgram = code === NOT_FOUND || (code > 0 && code < NOT_FOUND && !wasUsed);
-    const missing = mayMissProgram && !run?.hasPrograms ? missingPrograms(command) : [];
-    if (missing.length > 0)
-      this.tell(`PATH has no ${missing.join(' or ')}. If the command needs that, add --programs`);
+    if (code === NOT_FOUND && !run?.hasPrograms)
+      this.tell('a program was not found. If it is redis-cli or redis-server, add --programs');
     // A command that fails has its own message, and may not have come as far as connecting.
     if (wasUsed || code !== 0 || this.toldWarnings.size > 0 || this.toldAddresses.size > 0) return;
     this.tell(

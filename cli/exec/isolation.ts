@@ -14,7 +14,8 @@ import { type Clock, ManualClock, SystemClock, sleep } from '../../runtime/clock
 import { collectGarbage } from '../../runtime/heap.js';
 import { watchSharedUse } from './hints.js';
 import type { RunReport } from './run-report.js';
-import { onTimeline, type RunningServer, showTrueSettings } from './servers.js';
+import type { RunningServer } from './running-server.js';
+import { onTimeline, showTrueSettings } from './servers.js';
 import { socketPaths } from './sockets.js';
 
 /** The parameters that a copy does not take from the shared server. */
@@ -106,10 +107,7 @@ async function startCopy(
   context.config.merge([...settings].filter(([name]) => !OWN_PARAMETERS.test(name)));
   checkpoint.restoreTo(server.engine, { expiry: 'dates' });
   accounts.replaceAll({ roles, users });
-  server.lifetime.forEachEngine(() => {
-    server.engine.authentication.logins = original.authentication.logins;
-    showTrueSettings(server, []);
-  });
+  server.lifetime.forEachEngine(() => showTrueSettings(server, []));
   server.engine.resetStats();
 }
 
@@ -139,13 +137,14 @@ function routesTo(
   { ports }: Routes,
 ): PortRoute[] {
   const own = copies.flatMap(({ port: to, web }, i) => {
-    const { deployment, restPort, sockets } = shared[i] as RunningServer;
+    const { deployment, setup } = shared[i] as RunningServer;
+    const { restPort } = deployment.primary.web;
     const routes = ports.filter((route) => route.to === deployment.nodes[0].port);
     const { server = i } = routes[0] ?? {};
     const addresses = [
       { host: LOOPBACK_ADDRESS, port: to, server },
       ...routes,
-      ...socketPaths(sockets).map((host) => ({ host, port: 0, server })),
+      ...socketPaths(setup.sockets).map((host) => ({ host, port: 0, server })),
     ];
     const rest =
       restPort === 0
@@ -159,5 +158,6 @@ function routesTo(
       ...rest.map((address) => ({ ...address, to: web.restPort })),
     ];
   });
-  return distinct([...own, ...ports]);
+  const isOfMain = ({ server }: PortRoute): number => Number(server === ports[0]?.server);
+  return distinct([...own.sort((a, b) => isOfMain(b) - isOfMain(a)), ...ports]);
 }

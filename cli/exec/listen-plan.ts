@@ -1,20 +1,15 @@
 /** Decides which addresses get real sockets under `valkey-ts exec --listen`, and which node has which port. */
 
-import type { ListedPorts } from '../../in-process/deployment.js';
 import { DEFAULT_SHARDS } from '../../project/data-options.js';
 import { addressesOf } from '../../project/project-file.js';
 import { type Address, distinct, localPorts } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import type { ServedAddress } from '../../redirect/routes.js';
-import type { ExecSetup } from './setup.js';
-
-export interface ListenPlan extends ListedPorts {
-  readonly sockets: readonly Address[];
-}
+import type { ListenPlan, ServerSettings } from './setup.js';
 
 /** @param needed - The addresses that get sockets even without `--listen`. */
 export function listenPlanFor(
-  setup: ExecSetup,
+  setup: ServerSettings,
   listens: boolean,
   needed: readonly Address[],
 ): ListenPlan {
@@ -44,7 +39,7 @@ export function listenPlanFor(
 }
 
 function nodePortsOf(
-  { described, options }: ExecSetup,
+  { described, options }: ServerSettings,
   listed: readonly number[],
 ): readonly number[] {
   const { port, replicas, shards } = options;

@@ -7,6 +7,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellWord } from '../../project/invocation.js';
 import { RUN_SEGMENT, TRIED_NODES } from '../../redirect/node-options.js';
 import { nodeDirectory, wrapperDirectory } from '../../redirect/run-directory.js';
 
@@ -50,14 +51,12 @@ exit 127;
 `;
 }
 
-export const shellQuoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
-
 function inShell(directory: string, flag: string): string {
-  const end = shellQuoted(`${directory}:`);
-  const usual = shellQuoted(nodeDirectory(process.env) ?? '');
+  const end = shellWord(`${directory}:`);
+  const usual = shellWord(nodeDirectory(process.env) ?? '');
   // dash drops variables whose names are not identifiers. With -p, bash reads no startup files.
   return `#!${existsSync('/bin/bash') ? '/bin/bash -p' : '/bin/sh'}
-case $NODE_OPTIONS in *${RUN_SEGMENT}*) ;; *) export NODE_OPTIONS=${shellQuoted(flag)}" $NODE_OPTIONS" ;; esac
+case $NODE_OPTIONS in *${RUN_SEGMENT}*) ;; *) export NODE_OPTIONS=${shellWord(flag)}" $NODE_OPTIONS" ;; esac
 PATH=:$PATH:
 while :; do case $PATH in *${end}*) set -- "\${PATH%%${end}*}" "$@"; PATH=\${1%:*}:\${PATH#*${end}}; shift ;; *) break ;; esac; done
 PATH=\${PATH#:}

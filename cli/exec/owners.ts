@@ -17,6 +17,8 @@ export interface Holding extends Identity {
   readonly isInUse: boolean;
   /** Whether it was empty when it stopped. Nothing can be lost then, so it causes no doubt. */
   readonly isEmpty?: boolean | undefined;
+  /** What its server was before each `--moved`. Another branch of the project may still describe it so. */
+  readonly former?: readonly Identity[] | undefined;
   /** Its values of `DATA_NAMES`. */
   readonly files?: readonly string[] | undefined;
 }
@@ -32,6 +34,14 @@ export const declaresEdit = ({ moved, removed }: Declarations): boolean =>
 
 const overlap = (one: readonly string[], other: readonly string[]): boolean =>
   one.some((text) => other.includes(text));
+
+const MAX_FORMER = 8;
+
+const isSame = (one: Identity, other: Identity): boolean =>
+  one.name === other.name &&
+  (one.name !== undefined ||
+    overlap(one.marks, other.marks) ||
+    (one.addresses[0] !== undefined && one.addresses[0] === other.addresses[0]));
 
 export const labelOf = ({ addresses, name }: Identity): string | undefined => name ?? addresses[0];
 
@@ -50,6 +60,8 @@ export function labelAmong(holding: Holding, all: readonly Holding[]): string {
 export interface Assignment {
   /** A server that is missing here starts empty. */
   readonly holdings: ReadonlyMap<Identity, Holding>;
+  /** The new value of `Holding.former`. */
+  readonly former: ReadonlyMap<Identity, readonly Identity[]>;
   /** The data of the last run that may belong to one of `candidates`. Unless it is empty, no server may start. */
   readonly doubtful: readonly Holding[];
   readonly candidates: readonly Identity[];
@@ -62,6 +74,7 @@ export function assign(
   declared: Declarations,
 ): Assignment {
   const { holdings, removed } = asDeclared(servers, all, declared);
+  const declaredOnes = [...holdings.keys()];
   const free = (): Holding[] =>
     all.filter((one) => !removed.includes(one) && ![...holdings.values()].includes(one));
   const open = (): Identity[] => servers.filter((one) => !holdings.has(one));
@@ -83,16 +96,24 @@ export function assign(
   const hasAddress = (server: Identity, one: Holding): boolean =>
     mayBe(server, one) && overlap(server.addresses, one.addresses);
   pair((server, one) => isMarked(server, one) && !one.isEmpty);
-  // One that has had no data, and now has the address of one with data, may or may not be that one.
+  // Its variable says that a server had no data, but its address says that it had some. Neither decides.
   for (const server of open()) {
     const withData = free().some((one) => hasAddress(server, one) && one.isInUse && !one.isEmpty);
     if (withData && free().some((one) => isMarked(server, one))) rivals.add(server);
   }
   pair(isMarked);
+  // If any server has the holding's address, a switch of branches is not the only explanation.
+  const isBack = (server: Identity, one: Holding): boolean =>
+    (one.former ?? []).some((earlier) => isSame(server, earlier)) &&
+    !open().some((other) => other !== server && hasAddress(other, one)) &&
+    !all.some((other) => other !== one && other.isInUse && hasAddress(server, other));
+  const unmoved = new Set(holdings.keys());
+  pair(isBack);
+  const moved = [...declaredOnes, ...new Set(holdings.keys()).difference(unmoved)];
   const certain = new Set(holdings.keys());
   const isUnchanged = (server: Identity, one: Holding): boolean =>
     server.settings === one.settings && overlap(server.addresses, one.addresses);
-  // Its options have gone to another address, so its server may have too.
+  // A server at a new address has the options that this data was stored with, so it may be the owner.
   const hasMoved = (holding: Holding): boolean =>
     open().some(
       (server) =>
@@ -110,9 +131,23 @@ export function assign(
   const doubtful = left.filter((one) => servers.some((server) => isCandidate(server, one)));
   return {
     holdings,
+    former: formerOf(holdings, moved),
     doubtful,
     candidates: servers.filter((server) => doubtful.some((one) => isCandidate(server, one))),
   };
+}
+
+function formerOf(
+  holdings: Assignment['holdings'],
+  moved: readonly Identity[],
+): Assignment['former'] {
+  return new Map(
+    [...holdings].flatMap(([server, { addresses, former = [], marks, name }]) => {
+      const all = moved.includes(server) ? [{ name, marks, addresses }, ...former] : former;
+      const others = all.filter((one) => !isSame(server, one)).slice(0, MAX_FORMER);
+      return others.length > 0 ? [[server, others] as const] : [];
+    }),
+  );
 }
 
 /** A server may gain a name, or lose that of the last run. Two names are two servers. */
@@ -151,6 +186,7 @@ export function asUnused(holding: Holding, servers: readonly Identity[]): Holdin
     name: servers.some(({ name }) => name === holding.name) ? undefined : holding.name,
     marks: holding.marks.filter(isFree),
     addresses: holding.addresses.filter(isFree),
+    former: undefined,
     isInUse: false,
   };
 }

@@ -1,10 +1,10 @@
 /** `valkey-ts exec --programs`: scripts that start this program under the names of Valkey's and Redis' own. */
 import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { ownCommand, shellWord } from '../../project/invocation.js';
 import { isInArchive } from '../../redirect/node-options.js';
 import { programsDirectory } from '../../redirect/run-directory.js';
-import { IS_EXECUTABLE, NAME_OPTION, ownPath } from '../../runtime/own-files.js';
-import { shellQuoted } from './node-wrapper.js';
+import { NAME_OPTION, ownPath } from '../../runtime/own-files.js';
 
 export const PROGRAMS = ['cli', 'server', 'sentinel', 'check-aof', 'check-rdb'].flatMap((name) => [
   `redis-${name}`,
@@ -14,29 +14,26 @@ const IS_WINDOWS = process.platform === 'win32';
 /** Where programs are looked up without `PATH`. */
 const DEFAULT_PATH = '/usr/bin:/bin';
 
-/** The words that start this program. */
-export function ownCommand(): string[] {
-  return [
-    process.execPath,
-    ...(process.versions.deno ? ['run', '-A'] : []),
-    ...(IS_EXECUTABLE ? [] : [ownPath('main.js')]),
-  ];
-}
-
 /**
- * Puts the scripts at the end of `PATH`.
+ * Puts the clients at the start of `PATH`, because an installed one is not redirected. With `hasAll`, the other scripts go to its end.
  *
  * @param flag - The option that loads the preload. It replaces the caller's `NODE_OPTIONS`, which may be missing it, or
  *   may load a test runner's hooks.
  * @returns A warning if the scripts cannot be run.
  */
-export function addPrograms(env: NodeJS.ProcessEnv, run: string, flag: string): string | undefined {
-  const directory = programsDirectory(run);
+export function addPrograms(
+  env: NodeJS.ProcessEnv,
+  run: string,
+  flag: string,
+  hasAll: boolean,
+): string | undefined {
+  const [clients, others] = [join(run, 'clients'), programsDirectory(run)];
   const main = ownPath('main.js');
   const options = isInArchive(main) ? (env.NODE_OPTIONS as string) : flag;
-  if (directory.includes(delimiter)) return cannotRun(directory);
-  mkdirSync(directory);
-  for (const name of PROGRAMS) {
+  if (run.includes(delimiter)) return cannotRun(run);
+  for (const name of PROGRAMS.filter((one) => hasAll || one.endsWith('-cli'))) {
+    const directory = name.endsWith('-cli') ? clients : others;
+    mkdirSync(directory, { recursive: true });
     const path = join(directory, IS_WINDOWS ? `${name}.cmd` : name);
     const words = [...ownCommand(), NAME_OPTION + name];
     const script = IS_WINDOWS ? inAscii(inBatch(options, words), env) : inShell(options, words);
@@ -44,11 +41,11 @@ export function addPrograms(env: NodeJS.ProcessEnv, run: string, flag: string): 
     try {
       accessSync(path, constants.X_OK);
     } catch {
-      return cannotRun(directory);
+      return cannotRun(run);
     }
   }
   const name = Object.keys(env).find((one) => IS_WINDOWS && /^path$/i.test(one)) ?? 'PATH';
-  env[name] = `${env[name] ?? DEFAULT_PATH}${delimiter}${directory}`;
+  env[name] = [clients, env[name] ?? DEFAULT_PATH, ...(hasAll ? [others] : [])].join(delimiter);
   return undefined;
 }
 
@@ -57,7 +54,7 @@ function cannotRun(directory: string): string {
 }
 
 function inShell(options: string, words: readonly string[]): string {
-  return `#!/bin/sh\nexport NODE_OPTIONS=${shellQuoted(options)}\nexec ${words.map(shellQuoted).join(' ')} "$@"\n`;
+  return `#!/bin/sh\nexport NODE_OPTIONS=${shellWord(options)}\nexec ${words.map(shellWord).join(' ')} "$@"\n`;
 }
 
 function inBatch(options: string, words: readonly string[]): string {

@@ -15,7 +15,7 @@ import {
 import { SystemClock } from '../../runtime/clock.js';
 import { nextIteration } from '../../runtime/event-loop.js';
 import { machineOffsetMs } from '../../runtime/true-timers.js';
-import type { RunningServer } from './servers.js';
+import type { RunningServer } from './running-server.js';
 
 const NO_TEST = 'no failed test was seen, so this is the report of the whole run';
 

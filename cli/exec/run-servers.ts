@@ -4,7 +4,7 @@ import type { ValkeyServer } from '../../in-process/index.js';
 import { holdsNothing } from '../../in-process/initial-data.js';
 import { reportFolder, tell } from '../../in-process/report/failures.js';
 import { TestConsole } from '../../in-process/test-console.js';
-import type { ProjectFile } from '../../project/project-file.js';
+import { asksToSkip, type ProjectFile } from '../../project/project-file.js';
 import type { Routes } from '../../redirect/routes.js';
 import { readEvents } from '../../redirect/run-directory.js';
 import { SystemClock } from '../../runtime/clock.js';
@@ -15,21 +15,14 @@ import type { ExecArguments } from './arguments.js';
 import { withClusterNames } from './cluster-names.js';
 import type { CommandResult, RunningCommand } from './command.js';
 import type { EarlySockets } from './early-sockets.js';
-import type { ServedPorts } from './environment.js';
 import { Hints } from './hints.js';
 import type { Interrupts } from './interrupts.js';
 import { serveWorkers } from './isolation.js';
-import { linkGuard } from './links.js';
-import type { PlannedServer } from './run-plan.js';
+import { linkGuard, withTestPrimary } from './links.js';
 import { RunReport } from './run-report.js';
-import {
-  consoleUrlOf,
-  planFor,
-  prepareOutages,
-  type RunningServer,
-  saveAll,
-  startServers,
-} from './servers.js';
+import type { RunningServer } from './running-server.js';
+import { planFor, prepareOutages, saveAll, startServers } from './servers.js';
+import type { ExecSetup } from './setup.js';
 import { RejectionSummary } from './summary.js';
 import { warmUpSoon } from './warm-up.js';
 
@@ -40,10 +33,17 @@ const NO_WORKERS =
 const NO_PRESET =
   "the clock 'skip' needs the server in the process of the tests, which exec alone cannot give. Load the preset, valkey-ts/register (see docs/testing.md), or remove that clock";
 
+/** For a server without `http-port`. @returns The URL. */
+export async function openConsole({ deployment }: RunningServer, port = 0): Promise<string> {
+  return (await TestConsole.open([...new Set([deployment.primary, ...deployment.nodes])], port))
+    .url;
+}
+
 export class RunServers {
   readonly running: readonly RunningServer[];
   private readonly args: ExecArguments;
   private readonly run: string;
+  private readonly wantsSkipping: boolean;
   private readonly hints: Hints;
   private readonly summary = new RejectionSummary();
   private readonly report: RunReport | null;
@@ -51,35 +51,36 @@ export class RunServers {
   private stopBuffering = (): void => {};
 
   /**
-   * @param opened - Where each server listens already, if `early` has opened its ports.
+   * @param ports - Where each server listens already, if `early` has opened its ports.
    * @throws {Error} When a server cannot start.
    */
   static async start(
-    planned: readonly PlannedServer[],
+    servers: readonly ExecSetup[],
     file: ProjectFile,
     args: ExecArguments,
     run: string,
     early: EarlySockets,
-    opened: readonly ServedPorts[] | undefined,
+    ports: readonly number[] | undefined,
   ): Promise<RunServers> {
-    const plans: StartupPlan[] = [];
-    for (const { setup } of planned)
-      plans.push({
-        ...(await planFor(setup, args)),
-        opened: early,
-        refusalOfLink: linkGuard(setup, file, run),
-      });
+    const plans = await Array.fromAsync(servers, (setup) => planFor(setup, args));
     const running: RunningServer[] = [];
     const timeline: ValkeyServer[] = [];
-    for (const [i, { listening, setup }] of planned.entries()) {
-      const plan = plans[i] as StartupPlan;
-      const nodePorts = opened?.[i]?.servers.map(({ port }) => port) ?? listening.nodePorts;
-      running.push(await startServers(setup, plan, { ...listening, nodePorts }, timeline));
+    for (const [i, setup] of servers.entries()) {
+      const own = withTestPrimary(plans[i] as StartupPlan, running);
+      const plan = { ...own, opened: early, refusalOfLink: linkGuard(own, file, run) };
+      const nodePorts = ports?.slice(i, i + 1) ?? setup.nodePorts;
+      running.push(await startServers({ ...setup, nodePorts }, plan, timeline));
     }
-    return new RunServers(running, args, run);
+    return new RunServers(running, args, run, args.mode === 'test' && asksToSkip(file));
   }
 
-  private constructor(running: readonly RunningServer[], args: ExecArguments, run: string) {
+  private constructor(
+    running: readonly RunningServer[],
+    args: ExecArguments,
+    run: string,
+    wantsSkipping: boolean,
+  ) {
+    this.wantsSkipping = wantsSkipping;
     this.running = running;
     this.args = args;
     this.run = run;
@@ -97,27 +98,9 @@ export class RunServers {
     prepareOutages(server, this.run);
   };
 
-  /** The URL of each server's console. Under `up`, one without `http-port` gets a free port. */
-  async openConsoles(): Promise<string[]> {
-    const open = async ({ deployment }: RunningServer): Promise<string | []> =>
-      this.args.isUp
-        ? (await TestConsole.open([...new Set([deployment.primary, ...deployment.nodes])], true))
-            .url
-        : [];
-    return (await Promise.all(this.running.map((one) => consoleUrlOf(one) ?? open(one)))).flat();
-  }
-
   /** For a command that has waited for the engine: adds the names of clusters to its routes. */
   prepare(routes: Routes): Promise<Routes> {
     return withClusterNames(routes, this.running, this.run);
-  }
-
-  private get wantsSkipping(): boolean {
-    const clocks = this.running.map(({ setup }) => setup.described.options.clock);
-    return (
-      !this.args.isUp &&
-      (clocks.includes('skip') || (clocks[0] ?? process.env.VALKEY_TS_CLOCK) === 'skip')
-    );
   }
 
   /** Call it when the command has been started. */
@@ -157,7 +140,7 @@ export class RunServers {
     this.report?.finishTests();
     const events = readEvents(this.run);
     const command = hasStarted ? args.command : null;
-    if (command !== null) hints.finish(events, routes, command, code);
+    if (command !== null) hints.finish(events, routes, code);
     if (this.workerCount?.() === 0) tell(NO_WORKERS);
     const summary = this.summary.finish(events);
     const isRejected = args.failsOnRejections && summary !== '';

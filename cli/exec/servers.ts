@@ -5,7 +5,7 @@ import type { ValkeyServer } from '../../in-process/index.js';
 import { planOf } from '../../in-process/plan.js';
 import { storePrimary } from '../../in-process/roles.js';
 import { byteString } from '../../protocol/bytes/bytes.js';
-import { type Address, addressKey, formatAddress, hostKey } from '../../redirect/address.js';
+import { type Address, addressKey } from '../../redirect/address.js';
 import { ipsOf } from '../../redirect/local-servers.js';
 import { markDown } from '../../redirect/run-directory.js';
 import { SystemClock } from '../../runtime/clock.js';
@@ -15,16 +15,14 @@ import type { Config } from '../../server/config/config.js';
 import { warnOfUnusedSettings } from '../../server/config/startup-checks.js';
 import type { LogWriter } from '../../server/log/log.js';
 import { importModules } from '../../server/modules/startup.js';
-import { bindAddress } from '../../server/network/bind-addresses.js';
 import { openUnixSocket } from '../../server/network/open-ports.js';
 import type { StartupPlan } from '../../server/startup/plan.js';
 import { provideModuleApi } from '../common/module-api.js';
 import { makeLog } from '../common/program-log.js';
 import type { ExecArguments } from './arguments.js';
 import { addClockCommand } from './clock-command.js';
-import type { ServedPorts } from './environment.js';
-import type { ListenPlan } from './listen-plan.js';
-import { type ExecSetup, failureOf } from './setup.js';
+import type { RunningServer } from './running-server.js';
+import { type ExecSetup, failureOf, type ListenPlan } from './setup.js';
 import { isWithoutIpv6 } from './sockets.js';
 
 /** Parameters that concern the process of the standalone server. */
@@ -37,11 +35,6 @@ const NOT_APPLIED = [
   'supervised',
   'syslog-enabled',
 ] as const;
-
-export interface RunningServer extends ServedPorts {
-  readonly deployment: Deployment;
-  readonly plan: StartupPlan;
-}
 
 /** Adds the commands, the modules and the log to the settings of a server. */
 export async function planFor(
@@ -66,29 +59,24 @@ function openLog(config: Config): LogWriter {
 export async function startServers(
   setup: ExecSetup,
   plan: StartupPlan,
-  listening: ListenPlan,
   timeline: ValkeyServer[],
 ): Promise<RunningServer> {
-  const { described, keepsData, options } = setup;
-  const { sockets } = listening;
+  const { described, keepsData, options, sockets } = setup;
   try {
     const timed = onTimeline(plan, keepsData ? null : timeline);
-    const deployment = new Deployment(described, options, timed, listening);
+    const deployment = new Deployment(described, options, timed, setup);
     await deployment.ready;
-    warnOfIgnoredSettings(deployment.nodes[0], listening);
+    warnOfIgnoredSettings(deployment.nodes[0], setup);
     for (const server of deployment.servers) {
       const own = sockets.filter((address) => deployment.serverAt(address) === server);
       await server.lifetime.forEachEngine(async () => {
-        server.engine.authentication.logins = setup.logins;
         for (const address of own) await listenAt(server, address);
         showTrueSettings(server, own);
       });
     }
     if (keepsData) saveReplicas(deployment, plan);
     else timeline.push(...deployment.servers);
-    const portAt = (address: Address) => deployment.serverAt(address).port;
-    const { restPort } = deployment.primary.web;
-    return { deployment, plan, portAt, restPort, servers: deployment.servers, setup, sockets };
+    return { deployment, plan, setup };
   } catch (cause) {
     throw failureOf(described, cause);
   }
@@ -151,6 +139,7 @@ export function onTimeline(
   return {
     ...plan,
     extend(engine) {
+      engine.authentication.acceptsAnyLogin = true;
       engine.modules.beforeImport = provideModuleApi;
       addClockCommand(engine, timeline);
     },
@@ -185,12 +174,6 @@ export function showTrueSettings(
   engine.listener.fixedBy =
     "exec has given the server's addresses to its command, so they cannot change";
   config.override('unixsocket', byteString(sockets.find((one) => one.port === 0)?.host ?? ''));
-}
-
-export function consoleUrlOf({ deployment }: RunningServer): string | undefined {
-  const { httpBind, httpPort, tlsPort } = deployment.primary.engine.context.config.values;
-  const address = formatAddress({ host: hostKey(bindAddress(httpBind).host), port: httpPort });
-  return httpPort === 0 ? undefined : `${tlsPort === 0 ? 'http' : 'https'}://${address}`;
 }
 
 /** Closes the servers, which saves the data of those that keep it. @returns Whether all of it is saved. */

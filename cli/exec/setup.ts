@@ -3,17 +3,17 @@
 import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { ClusterOptions, ServerOptions } from '../../api/index.js';
+import type { ListedPorts } from '../../in-process/deployment.js';
 import {
   type PlannedSettings,
   planIn,
   planWith,
-  settingsOf,
+  settingsOf as settingsIn,
 } from '../../in-process/plan-settings.js';
 import { DEFAULT_SHARDS, TOPOLOGY_OPTIONS } from '../../project/data-options.js';
 import { isOfUp } from '../../project/development.js';
+import type { PlannedServer } from '../../project/plan.js';
 import { type DescribedServer, invalidServer } from '../../project/project-file.js';
-import type { RunVariables } from '../../project/run-variables.js';
-import type { UrlLogin } from '../../protocol/connection.js';
 import { type Address, isLocalhost } from '../../redirect/address.js';
 import { checkOptions } from '../../runtime/checks.js';
 import type { Config } from '../../server/config/config.js';
@@ -29,7 +29,7 @@ const CHECKED_EARLY = ['clock', 'config', 'emulate', 'port', 'seed'];
 /** Parameters whose files, ports or commands the engine checks when it starts. */
 const CHECKED_LATE = /^(aclfile|disabled-commands|http-port|tls-.*|unixsocket)$/;
 
-export interface ExecSetup {
+export interface ServerSettings {
   readonly described: DescribedServer;
   readonly plan: PlannedSettings;
   /** The options that are not part of the plan. */
@@ -38,19 +38,31 @@ export interface ExecSetup {
     'clock' | 'data' | 'port' | 'replicas' | 'seed' | 'shards'
   > &
     Pick<ServerOptions, 'rest'>;
-  /** The logins that the server accepts, although it does not require them. */
-  readonly logins: readonly UrlLogin[];
   /** Whether `dir` outlasts the run. */
   readonly keepsData: boolean;
 }
 
+/** The sockets of a server, and the ports of its nodes. */
+export interface ListenPlan extends ListedPorts {
+  readonly sockets: readonly Address[];
+}
+
+/** One server of a run, before it starts. */
+export interface ExecSetup extends ServerSettings, ListenPlan {
+  readonly described: PlannedServer;
+}
+
 /** @param index - The position of the server in the file. */
-export function setupOf(described: DescribedServer, index: number, args: ExecArguments): ExecSetup {
+export function settingsOf(
+  described: DescribedServer,
+  index: number,
+  args: ExecArguments,
+): ServerSettings {
   const options = { ...described.options, ...(index === 0 && topologyOf(described, args)) };
   const names: string[] = args.parameters.filter((name) => index === 0 || !ADDRESS.test(name));
   const overrides = new Map([...args.config.settings()].filter(([name]) => names.includes(name)));
   try {
-    const given = settingsOf(options, overrides);
+    const given = settingsIn(options, overrides);
     const { config, parameters } = given;
     for (const setting of args.config.moduleSettings) config.moduleSettings.set(...setting);
     // A configuration file is that of a real server, and so is the data in its `dir`.
@@ -73,13 +85,14 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
         ...(clusterEnabled && options.replicas === undefined && { shards: 1 }),
         ...options,
         // This process has no fake timers, and nothing advances the clock of `up`.
-        ...((options.clock === 'timers' || options.clock === 'skip' || args.isUp) && {
+        ...((options.clock === 'timers' ||
+          options.clock === 'skip' ||
+          args.mode === 'development') && {
           clock: 'system',
         }),
         ...(parameters.includes('port') && port > 0 && { port }),
       },
       keepsData,
-      logins: [],
     };
   } catch (cause) {
     throw failureOf(described, cause);
@@ -87,29 +100,31 @@ export function setupOf(described: DescribedServer, index: number, args: ExecArg
 }
 
 /** Whether it is a cluster, or has Sentinels. */
-export function hasNodes({ described, options }: ExecSetup): boolean {
+export function hasNodes({ described, options }: ServerSettings): boolean {
   return (options.shards ?? options.replicas ?? described.sentinel) !== undefined;
 }
 
-/** Adds the logins and tokens of the variables. @param rest - The addresses that stand for the server's REST API. */
-export function withLogins(
-  setup: ExecSetup,
-  { logins, tokensAt }: RunVariables,
-  rest: readonly Address[],
-): ExecSetup {
-  if (rest.length === 0) return { ...setup, logins };
-  const [token = randomUUID(), ...others] = new Set(rest.flatMap(tokensAt));
+/** Turns on the REST API. @param ofAddresses - The tokens in the variables, for each address that stands for it. */
+export function withTokens(
+  setup: ServerSettings,
+  ofAddresses: readonly string[][],
+): ServerSettings {
+  if (ofAddresses.length === 0) return setup;
+  const [token = randomUUID(), ...others] = new Set(ofAddresses.flat());
   const rules = [...others.map((one) => `${one} default`), setup.plan.config.text('rest-token')];
   const plan = planWith(setup.plan, new Map([['rest-token', rules.join(' ').trim()]]));
-  return { ...setup, logins, plan, options: { ...setup.options, rest: { token } } };
+  return { ...setup, plan, options: { ...setup.options, rest: { token } } };
+}
+
+export function isCluster({ described, options }: ServerSettings): boolean {
+  return !described.sentinel && (options.shards ?? options.replicas) !== undefined;
 }
 
 /** Whether an address is the `tls-port` or `http-port` of a node, which clients reach without redirection. */
-export function isPortOf({ described, options, plan }: ExecSetup, address: Address): boolean {
-  const { httpPort, tlsPort } = plan.config.values;
-  const isCluster = !described.sentinel && (options.shards ?? options.replicas) !== undefined;
-  const count =
-    (isCluster ? (options.shards ?? DEFAULT_SHARDS) : 1) * (1 + (options.replicas ?? 0));
+export function isPortOf(setup: ServerSettings, address: Address): boolean {
+  const { httpPort, tlsPort } = setup.plan.config.values;
+  const { replicas = 0, shards = DEFAULT_SHARDS } = setup.options;
+  const count = (isCluster(setup) ? shards : 1) * (1 + replicas);
   const isAfter = (first: number): boolean =>
     first !== 0 && address.port >= first && address.port < first + count;
   return isLocalhost(address) && (isAfter(httpPort) || isAfter(tlsPort));
@@ -135,16 +150,17 @@ function defaultsFor(
   return settings;
 }
 
-/** `--dir` keeps the data even if a file describes a cache. The directory of `up` gets every write. */
+/** `--dir` keeps the data even if a file describes a cache. The directory of `up` gets every write, and no snapshot replaces a file that was copied there. */
 function persistenceFor(
   config: Config,
-  { hasDir, isUp, lines }: ExecArguments,
+  { hasDir, lines, mode }: ExecArguments,
 ): Map<ParameterName, string> {
   const { appendfsync, appendonly, save } = config.values;
   const settings = new Map<ParameterName, string>();
   if (!hasDir) return settings;
-  if (isUp || isOfUp(config.path('dir'))) {
+  if (mode === 'development' || isOfUp(config.path('dir'))) {
     settings.set('appendonly', 'yes').set('no-appendfsync-on-rewrite', 'no');
+    if (!/^save /im.test(lines)) settings.set('save', '');
     if (appendfsync === 'no') settings.set('appendfsync', 'everysec');
   } else if (!appendonly && save.length === 0 && !/^save /im.test(lines)) {
     settings.set('save', config.parameterOf('save').default);
@@ -153,7 +169,7 @@ function persistenceFor(
 }
 
 /** @throws {Error} When workers cannot have a copy of this server. */
-export function checkIsolation({ described, keepsData, options, plan }: ExecSetup): void {
+export function checkIsolation({ described, keepsData, options, plan }: ServerSettings): void {
   const { replicaof, restToken, tlsPort } = plan.config.values;
   const [obstacle] = [
     keepsData && '--dir, because the data of workers is discarded',
@@ -169,7 +185,7 @@ export function checkIsolation({ described, keepsData, options, plan }: ExecSetu
 
 /** Whether only the engine can tell that the server starts, or at which addresses it listens. */
 export function needsEngine(
-  { described, keepsData, options, plan }: ExecSetup,
+  { described, keepsData, options, plan, sockets }: ExecSetup,
   { directives }: ExecArguments,
 ): boolean {
   const given = Object.entries({ ...options, ...directives, sentinel: described.sentinel });
@@ -177,6 +193,7 @@ export function needsEngine(
     typeof value === 'object' ? Object.keys(value ?? {}).length === 0 : value === undefined;
   return (
     keepsData ||
+    sockets.some(({ port }) => port === 0) ||
     plan.sourceDir !== undefined ||
     given.some(([name, value]) => !CHECKED_EARLY.includes(name) && !isEmpty(value)) ||
     plan.config.moduleSettings.size > 0 ||

@@ -3,13 +3,17 @@ import { lookup } from 'node:dns';
 import { once } from 'node:events';
 import net from 'node:net';
 import { dirname } from 'node:path';
-import { developmentDirectory, upAt } from '../../project/development.js';
+import { isLocked, takeLock } from '../../persistence/system-lock.js';
+import { sharedDirectory, upAt } from '../../project/development.js';
+import { projectAt } from '../../project/directories.js';
+import { invocationAt, shellWord } from '../../project/invocation.js';
 import {
   type Address,
   addressKey,
   distinct,
   formatAddress,
   isIpHost,
+  localPorts,
   realPath,
 } from '../../redirect/address.js';
 import { addressGuard } from '../../redirect/address-guard.js';
@@ -23,13 +27,26 @@ import {
 } from '../../redirect/local-servers.js';
 import { SystemClock } from '../../runtime/clock.js';
 import { isOwnAddress } from '../../runtime/listen.js';
+import { orElse } from '../../runtime/probes.js';
 import { codeOf } from '../../runtime/thrown.js';
 import { UNAVAILABLE_ADDRESS_CODES } from '../../server/network/bind-addresses.js';
-import { shellQuoted } from './node-wrapper.js';
 
 const PROBE_TIMEOUT_MS = 1000;
 const OTHER_PORT =
   '  Choose another port: with --port for the first server, or in the variable or the project file that names this one.';
+
+/** Stands for the directory of an owner that is no `up`. */
+const OTHER_RUN = 'exec';
+
+const lockOf = (port: number): string => `exec-${port}`;
+
+/** Lets other runs name this one in their messages, until the process exits. */
+export function claimPorts(sockets: readonly Address[]): void {
+  for (const port of localPorts(sockets)) {
+    const lock = orElse(null, () => takeLock(sharedDirectory(), lockOf(port)));
+    if (lock !== null) process.once('exit', lock.release);
+  }
+}
 
 /** The paths by which clients may know the Unix sockets among these addresses. */
 export function socketPaths(addresses: readonly Address[]): string[] {
@@ -101,37 +118,39 @@ export async function checkAddresses(
   const taken = await Promise.all(addresses.map(isTaken));
   const found = addresses.filter((_, i) => taken[i]);
   if (found.length === 0) return;
-  const [cwd, own] = [process.cwd(), developmentDirectory(process.cwd())];
-  const byOwner = Map.groupBy(found, (one) => (isLocal(one) ? upAt(one.port, cwd) : undefined));
-  const nameOf = (directory: string | undefined): string =>
-    directory === undefined
-      ? 'another process'
-      : directory === own
-        ? "this project's own development server, valkey-ts up,"
-        : `the valkey-ts up of ${dirname(directory)}`;
+  const [cwd, own] = [process.cwd(), projectAt(process.cwd()).data];
+  const ownerAt = (port: number): string | undefined =>
+    upAt(port, cwd) ??
+    (orElse(false, () => isLocked(sharedDirectory(), lockOf(port))) ? OTHER_RUN : undefined);
+  const byOwner = Map.groupBy(found, (one) => (isLocal(one) ? ownerAt(one.port) : undefined));
+  const nameOf = (owner: string | undefined): string => {
+    if (owner === undefined) return 'another process';
+    if (owner === OTHER_RUN) return 'another run of valkey-ts exec';
+    return owner === own
+      ? "this project's own development server, valkey-ts up,"
+      : `the valkey-ts up of ${dirname(owner)}`;
+  };
   const causes = [...byOwner]
     .map(([owner, all]) => `${nameOf(owner)} listens at ${all.map(formatAddress).join(', ')}`)
     .join(', and ');
   // No command is suggested for a stranger: a server without persistence, or a container, could lose its data.
-  const remedies = [...byOwner.keys()].map((directory) =>
-    directory === undefined
-      ? '  Stop that process once its data is safe.'
-      : `  Stop it, which keeps its data:\n    ${directory === own ? '' : `cd ${shellQuoted(dirname(directory))} && `}npx valkey-ts down`,
-  );
-  const otherwise = remedies.map((text) => text.replace('Stop', 'Otherwise, stop'));
+  const otherwise = [...byOwner.keys()].map((owner) => {
+    if (owner === undefined) return '  Otherwise, stop that process once its data is safe.';
+    if (owner === OTHER_RUN) return '  Otherwise, wait until that run has ended.';
+    const there = owner === own ? '' : `cd ${shellWord(dirname(owner))} && `;
+    return `  Otherwise, stop it, which keeps its data:\n    ${there}${invocationAt(owner === own ? cwd : dirname(owner))} down`;
+  });
   if (given === null) throw new Error([`${causes}.`, OTHER_PORT, ...otherwise].join('\n'));
   const end = given.includes('--') ? given.indexOf('--') : given.length;
   const words = given.filter((word, i) => i > end || word !== '--listen');
   // A configuration file must stay the first argument.
   const at = given.includes('--') ? words.indexOf('--') : 0;
-  const command = words
-    .toSpliced(at, 0, '--no-listen')
-    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : shellQuoted(word)));
+  const command = words.toSpliced(at, 0, '--no-listen').map(shellWord);
   throw new Error(
     [
       `${causes}. The command was not started, because it could change that server's data.`,
       '  If all clients run in Node, where exec redirects them, that server can keep running:',
-      `    npx valkey-ts exec ${command.join(' ')}`,
+      `    ${invocationAt(cwd)} exec ${command.join(' ')}`,
       '  To make that the default, put this into valkey-ts.config.json:',
       '    { "listen": false }',
       ...otherwise,

@@ -1,10 +1,11 @@
 /** Works out which commands the container of a service would run, and which files they would see. */
 import { join, posix, relative, sep } from 'node:path';
-import { quote } from 'shell-quote';
+import shell from 'shell-quote';
 import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
 import { imageParts, serverImage } from '../../project/images.js';
 import { countText, isFile, MAX_BYTES } from '../../project/small-files.js';
 import { expandGlob, isPathMatch } from '../../server/config/path-glob.js';
+import { withoutGuesses } from './conditions.js';
 import { readDockerfile } from './dockerfile.js';
 import type { ComposeService, Mount } from './service.js';
 import {
@@ -88,11 +89,8 @@ export class ServiceContainer {
     return [...all].filter((path) => this.read(path) !== undefined).sort();
   }
 
-  private follow({ words: all, input, isAlternative, output }: ShellCommand): void {
-    const { notes } = this.service;
+  private follow({ words: all, input, output }: ShellCommand): void {
     const words = [...all];
-    if (isAlternative && !/^(true|:|exit)$/.test(words[0] ?? ''))
-      notes.add(`a condition in its script, ${CHECK_SETTINGS}`);
     while (PREFIX.test(words[0] ?? '')) {
       const [name = '', value] = (words.shift() as string).split(/=(.*)/s);
       if (value !== undefined) this.variables.set(name, value);
@@ -140,9 +138,14 @@ export class ServiceContainer {
       const [program = '', ...operands] = splitCommand(command);
       return (program === 'cat' && this.outputOf(program, operands)?.trimEnd()) || UNKNOWN;
     };
-    const text = script.replace(/"?\$@"?/g, () => quote(args));
+    const text = script.replace(/"?\$@"?/g, () => shell.quote(args));
     try {
-      for (const command of commandsOf(text, this.variables, substitute)) this.follow(command);
+      const commands = withoutGuesses(commandsOf(text, this.variables, substitute), () =>
+        this.service.notes.add(
+          `init cannot know the result of a condition or a loop in its script, ${CHECK_SETTINGS}`,
+        ),
+      );
+      for (const command of commands) this.follow(command);
     } catch {
       // The parser's message would quote the script, which may contain a password.
       this.service.notes.add(`the rest of its script, ${CHECK_SETTINGS}`);

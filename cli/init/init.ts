@@ -2,13 +2,13 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { Command } from 'commander';
-import { quote } from 'shell-quote';
 import { cleanText } from '../../persistence/text-file.js';
 import { PROJECT_FILE } from '../../project/directories.js';
+import { shellWord } from '../../project/invocation.js';
 import { MAX_BYTES } from '../../project/small-files.js';
 import { fromByteString } from '../../protocol/bytes/bytes.js';
 import { ComposeProject, DEFAULT_NAMES } from './compose-project.js';
-import { candidatesIn, commandsFor } from './next-steps.js';
+import { candidatesIn, commandsFor, isNodeProject } from './next-steps.js';
 import { groupNotes } from './notes.js';
 import { translate } from './translate.js';
 
@@ -52,7 +52,8 @@ async function writeProjectFile(
     throw new Error(`${PROJECT_FILE} already exists. Move or delete it first`);
   const input = given.includes('-') ? await readInput() : undefined;
   const project = new ComposeProject(given, process.cwd(), process.env, { envFiles, input });
-  const { found, invented, json, notes, sources } = await translate(project);
+  const isNode = isNodeProject(process.cwd());
+  const { found, invented, json, notes, sources } = await translate(project, !isNode);
   const files = [...project.files.keys()]
     .map((path) => relative('.', path).replace(/^-$/, 'standard input'))
     .join(', ');
@@ -67,7 +68,7 @@ async function writeProjectFile(
     const others = (await candidatesIn('.')).filter((path) => !project.files.has(resolve(path)));
     printSection(
       'Other files have a server. To read one, run:',
-      others.map((path) => `${program} init ${quote([path])}`),
+      others.map((path) => `${program} init ${shellWord(path)}`),
     );
     printSection('For one server with the default settings, exec needs no file:', [
       test,
@@ -77,6 +78,10 @@ async function writeProjectFile(
   }
   writeFileSync(PROJECT_FILE, json, { flag: 'wx' });
   process.stdout.write(`Wrote ${PROJECT_FILE}.\n`);
+  if (isNode)
+    printSection('It has "listen": false, because all clients seem to run in Node:', [
+      'Tests are redirected, so they can run beside up. For clients in other languages, set it to true.',
+    ]);
   printSection('Each run reads its secrets from:', sources);
   printSection(
     'Some secrets cannot be read where the container gets them. Set these in .env or in the environment:',

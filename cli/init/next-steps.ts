@@ -1,8 +1,9 @@
 /** What `init` suggests: other files to read, and the command that runs the project's tests. */
 import { readdirSync } from 'node:fs';
 import { dirname, join, posix, resolve } from 'node:path';
+import { subdirectoriesOf } from '../../project/directories.js';
+import { invocationAt } from '../../project/invocation.js';
 import { isFile, readSmallFile, resetTextCount } from '../../project/small-files.js';
-import { IS_EXECUTABLE } from '../../runtime/own-files.js';
 import { orElse } from '../../runtime/probes.js';
 import { ComposeProject } from './compose-project.js';
 import { LOOKS_RELATED, translate } from './translate.js';
@@ -11,6 +12,8 @@ import { asMap, type YamlMap } from './yaml-file.js';
 /** Their subdirectories are searched too. */
 const USUAL_PLACES = ['test', 'tests', 'docker', '.docker', '.devcontainer', '.github'];
 const CANDIDATE = /compose[^/]*\.ya?ml$|^(\.?docker|\.github\/workflows)\/[^/]+\.ya?ml$/;
+const OTHER_MANIFEST =
+  /^(pyproject\.toml|requirements.*\.txt|setup\.(py|cfg)|Pipfile|go\.(mod|work)|Cargo\.toml|Gemfile|composer\.json|pom\.xml|build\.(gradle(\.kts)?|sbt|zig)|mix\.exs|rebar\.config|deps\.edn|project\.clj|pubspec\.yaml|Package\.swift|CMakeLists\.txt|cpanfile|stack\.yaml|bun\.lockb?|bunfig\.toml|deno\.(jsonc?|lock)|nx\.json|.+\.([cf]sproj|sln|gemspec|cabal|rockspec))$/;
 /** For each package manager: how it runs a package's program, and its lock files. */
 const MANAGERS = {
   pnpm: ['pnpm exec', 'pnpm-lock.yaml'],
@@ -34,6 +37,12 @@ export async function candidatesIn(cwd: string): Promise<string[]> {
   return found;
 }
 
+/** Whether all clients are likely to run in Node with the preload: see `"listen": false`. nx drops it for its tasks. */
+export function isNodeProject(cwd: string): boolean {
+  const names = [...readdirSync(cwd), ...[...subdirectoriesOf(cwd).values()].flat()];
+  return isFile(join(cwd, 'package.json')) && !names.some((name) => OTHER_MANIFEST.test(name));
+}
+
 interface Commands {
   /** How the project starts `valkey-ts`. */
   readonly program: string;
@@ -43,9 +52,7 @@ interface Commands {
 
 /** @param hasProjectFile - Whether `valkey-ts.config.json` decides about `--listen`, which clients outside Node need. */
 export function commandsFor(cwd: string, hasProjectFile = true): Commands {
-  const manager = managerOf(resolve(cwd));
-  const runner = IS_EXECUTABLE ? '' : `${MANAGERS[manager][0]} `;
-  const program = `${runner}valkey-ts`;
+  const program = invocationAt(resolve(cwd), MANAGERS[managerOf(resolve(cwd))][0]);
   const listen = hasProjectFile || isFile(join(cwd, 'package.json')) ? '' : ' --listen';
   return { program, test: `${program} exec${listen} -- COMMAND` };
 }

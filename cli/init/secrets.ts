@@ -33,6 +33,7 @@ const TOKENS = POSITIONS.map((count) => ({
 }));
 const PASSWORD_RULE = /^[<>#!]/;
 const READ_BY_IMAGE = /^(REDIS|VALKEY|SRH)_/;
+const WITH_DEFAULT = /(?<!\$)\$\{(\w+):?-([^${}]*)\}/g;
 const MAX_SPLITS = 8;
 
 /** Quoting and escapes change a text on its way to the server. */
@@ -47,6 +48,8 @@ export class SecretSources {
   private readonly readers: readonly SourceReader[];
   private readonly name: string;
   private readonly ownText: string;
+  /** The plain defaults in the Compose file, by the name of their variable. */
+  private readonly defaults: ReadonlyMap<string, string>;
   /** What the containers are known to read, and what they merely have. */
   private readonly used: OutsideValue[];
   private readonly unused: OutsideValue[];
@@ -66,6 +69,9 @@ export class SecretSources {
     this.readers = runs.map((env) => new SourceReader(cwd, env));
     this.name = services[0]?.name ?? '';
     this.ownText = bare(own);
+    this.defaults = new Map(
+      [...own.matchAll(WITH_DEFAULT)].map(([, name = '', text = '']) => [name, text]),
+    );
     this.used = [...read, ...others.filter(isUsed)];
     this.unused = others.filter((one) => !isUsed(one));
     this.aclFiles = read.filter(({ value }) => containers.some((one) => one.aclTexts.has(value)));
@@ -131,6 +137,14 @@ export class SecretSources {
     const used = this.used.toSorted((a, b) => fits(b) - fits(a));
     const source =
       this.find(value, [{}, ...selectors, ...this.assignments], used) ??
+      // The variable is not set here, but may be in another checkout.
+      [...this.defaults]
+        .flatMap(([env, text]) =>
+          value !== '' && text === value && /pass|secret|token|auth|pw/i.test(env)
+            ? this.variable(env)
+            : [],
+        )
+        .find((one) => this.gives(one, value)) ??
       (this.isOwn(value) ? undefined : this.find(value, [{}], this.unused));
     return source ? [source] : (this.partsOf(value, MAX_SPLITS) ?? [this.invent(subject)]);
   }
@@ -178,7 +192,7 @@ export class SecretSources {
   private sourceOf({ env, path, value }: OutsideValue): ValueSource | undefined {
     const forms: ValueSource[] = [];
     if (env !== undefined && (path === undefined || path === resolve(this.cwd, '.env')))
-      forms.push({ env });
+      forms.push(this.variable(env));
     if (path !== undefined) {
       const file = relative(this.cwd, path).replaceAll(sep, '/');
       // The pattern is for an `env_file` with `format: raw`.
@@ -186,6 +200,11 @@ export class SecretSources {
       else forms.push({ env, file }, { file, match: `^${env.replace(/\W/g, '\\$&')}=(.*)` });
     }
     return forms.find((source) => this.gives(source, value));
+  }
+
+  private variable(env: string): ValueSource {
+    const text = this.defaults.get(env);
+    return { env, ...(text !== undefined && { default: text }) };
   }
 
   private gives(source: ValueSource, value: string): boolean {

@@ -1,5 +1,5 @@
 /** Splits commands and shell scripts into words. Nothing is run. */
-import { type ParseEntry, parse } from 'shell-quote';
+import shell, { type ParseEntry } from 'shell-quote';
 import { interpolate, UNKNOWN } from '../../project/env-syntax.js';
 import { countText } from '../../project/small-files.js';
 
@@ -28,7 +28,7 @@ const COMPOSE_WORD =
 /** Splits a string that has quotes, but no variables, operators or comments. */
 export function splitCommand(command: string): string[] {
   const masked = command.replace(/[%$#&;|<>()]/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
-  return parse(masked).map((entry) => decodeURIComponent(wordOf(entry) ?? ''));
+  return shell.parse(masked).map((entry) => decodeURIComponent(wordOf(entry) ?? ''));
 }
 
 /** Splits `command` or `entrypoint`. @param onCut - Called if Compose drops the rest. */
@@ -99,7 +99,7 @@ export function* commandsOf(
   for (const [statement] of flattened.matchAll(STATEMENT)) {
     const splitUnquoted = !/^\s*(export )?\w+=/.test(statement);
     const withoutStderr = statement.replace(/ 2>(&1| ?\/dev\/null)/, '');
-    yield* splitAtOperators(parse(withoutStderr, valueFor, { splitUnquoted }), asides);
+    yield* splitAtOperators(shell.parse(withoutStderr, valueFor, { splitUnquoted }), asides);
   }
 }
 

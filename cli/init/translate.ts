@@ -31,7 +31,10 @@ export interface ComposeTranslation {
 export const LOOKS_RELATED = /redis|valkey|sentinel|keydb|dragonfly/i;
 
 /** @throws {Error} When a file is unreadable, or a server requires a variable that is not set. */
-export async function translate(project: ComposeProject): Promise<ComposeTranslation> {
+export async function translate(
+  project: ComposeProject,
+  listen = true,
+): Promise<ComposeTranslation> {
   // Services that always run come first, so they keep a port that a profile uses too.
   const rank = (service: ComposeService) => Math.sign(service.texts('profiles').length);
   const stopped = new Set(project.services.filter((service) => service.scale() === '0'));
@@ -77,7 +80,7 @@ export async function translate(project: ComposeProject): Promise<ComposeTransla
     return { name: ownNames.get(group), ...sources.describe(kept) };
   });
   return {
-    json: `${JSON.stringify({ listen: true, programs: true, defaults: true, servers: described }, withoutEmpty, 2)}\n`,
+    json: `${JSON.stringify({ listen, programs: true, servers: described }, withoutEmpty, 2)}\n`,
     found: [...entries].map(([group, entry]) => summaryOf(group, entry)),
     notes: [
       ...project.notes,

@@ -16,7 +16,6 @@ import { Command } from 'commander';
 import { tell } from '../../in-process/report/failures.js';
 import { isLocked, lockedName, takeLock } from '../../persistence/system-lock.js';
 import {
-  developmentDirectory,
   hasOwner,
   lastUp,
   OWNER_LOCK,
@@ -26,17 +25,19 @@ import {
   type UpRecord,
   upAt,
 } from '../../project/development.js';
+import { projectAt } from '../../project/directories.js';
+import { ownCommand } from '../../project/invocation.js';
 import { SystemClock, sleep } from '../../runtime/clock.js';
 import { isThere, orElse } from '../../runtime/probes.js';
 import { renameFile } from '../../runtime/rename.js';
 import { systemErrorText } from '../../runtime/strerror.js';
 import type { ExecArguments } from '../exec/arguments.js';
-import { placeData } from '../exec/data-places.js';
 import { declaresEdit } from '../exec/owners.js';
-import { ownCommand } from '../exec/programs.js';
 import type { RunPlan } from '../exec/run-plan.js';
 import { checkAddresses } from '../exec/sockets.js';
-import { differenceTo, keepsData, LOG_VARIABLE, linesOf, POLL_MS } from './record.js';
+import { keepsData } from './data.js';
+import { checkDumps } from './dumps.js';
+import { differenceTo, LOG_VARIABLE, linesOf, POLL_MS } from './record.js';
 
 const LOG = 'up.log';
 /** A larger log is put aside at the next startup. */
@@ -93,8 +94,8 @@ export async function detach(directory: string, plan: RunPlan, args: ExecArgumen
         `the servers already run, but ${difference}. Stop them with valkey-ts down, and start them with the settings that you want`,
       );
     // An edit that would be rejected must not take them down.
-    placeData(plan, args);
-    const sockets = plan.servers.flatMap(({ listening }) => listening.sockets);
+    checkDumps(directory, plan, args);
+    const sockets = plan.servers.flatMap((one) => one.sockets);
     await checkAddresses(
       [],
       sockets.filter((one) => one.port !== 0 && upAt(one.port, dirname(directory)) !== directory),
@@ -150,7 +151,7 @@ export async function down(given: readonly string[]): Promise<void> {
     .option('-v, --volumes', 'also delete their data')
     .parse(given, { from: 'user' })
     .opts();
-  const directory = developmentDirectory(process.cwd());
+  const directory = projectAt(process.cwd()).data;
   rejectOlderUp(directory);
   const isRunning = hasOwner(directory);
   const data = resolve(directory, lastUp(directory)?.data ?? '');
@@ -193,7 +194,7 @@ export function status(given: readonly string[]): void {
       "Prints where the project's development servers are. Exits with 1 unless they run. See docs/up.md.",
     )
     .parse(given, { from: 'user' });
-  const directory = developmentDirectory(process.cwd());
+  const directory = projectAt(process.cwd()).data;
   rejectOlderUp(directory);
   const [running, last] = [runningUp(directory), lastUp(directory)];
   const state = hasOwner(directory)

@@ -1,99 +1,30 @@
-/** What `valkey-ts up` adds to `exec`: its directory, its record, its console, and a run without a command. */
+/** What a running `valkey-ts up` tells others, and how it notices that it must stop. */
 import { hash } from 'node:crypto';
-import { dirname, join, relative, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { tell } from '../../in-process/report/failures.js';
-import { hasData } from '../../project/data-directory.js';
-import {
-  lastUp,
-  makeDevelopmentDirectory,
-  projectChain,
-  reasonToStop,
-  recordUp,
-  requireLocks,
-  UP_DIRECTORY,
-  type UpRecord,
-} from '../../project/development.js';
-import { PROJECT_FILE, subdirectoriesOf } from '../../project/directories.js';
+import { lastUp, reasonToStop, recordUp, type UpRecord } from '../../project/development.js';
 import { addressesOf } from '../../project/project-file.js';
-import { byteString } from '../../protocol/bytes/bytes.js';
 import { type Address, addressKey, formatAddress, loopbackAt } from '../../redirect/address.js';
 import { isLocal } from '../../redirect/local-servers.js';
 import { type Routes, routedPort } from '../../redirect/routes.js';
 import type { NamedAddress } from '../../redirect/variables.js';
 import { SystemClock } from '../../runtime/clock.js';
-import { isThere } from '../../runtime/probes.js';
-import { systemErrorText } from '../../runtime/strerror.js';
 import type { ExecArguments } from '../exec/arguments.js';
 import type { RunningCommand } from '../exec/command.js';
-import { shellQuoted } from '../exec/node-wrapper.js';
 import type { RunPlan } from '../exec/run-plan.js';
-import type { RunningServer } from '../exec/servers.js';
+import { openConsole } from '../exec/run-servers.js';
+import { consoleUrlOf, type RunningServer } from '../exec/running-server.js';
+import { followDumps } from './dumps.js';
 
 /** Has the name of the log in the process that `up -d` has started. */
 export const LOG_VARIABLE = 'VALKEY_TS_UP_LOG';
 export const POLL_MS = 25;
 
-const shown = (path: string): string => shellQuoted(relative('.', path) || '.');
-/** Only a server in a subdirectory may have data, after others were removed. */
-export const keepsData = (directory: string): boolean => hasData(directory, [], /^server-/);
+export const OTHER_SETTINGS = 'they have other settings';
 
-/**
- * Gives `up` its directory, unless `--dir` names one. That of a file is a real server's, or belongs to the tests.
- *
- * @throws {Error} When it would start empty beside the data of an earlier run.
- */
-export function withDevelopmentDirectory(args: ExecArguments, directory: string): ExecArguments {
-  if (!args.hasDir && !isThere(directory)) checkNeighbours(directory);
-  try {
-    if (!args.explains) makeDevelopmentDirectory(directory);
-  } catch (cause) {
-    throw new Error(`cannot create ${directory}: ${systemErrorText(cause)}`, { cause });
-  }
-  if (!args.explains) requireLocks(directory);
-  if (args.hasDir) return args;
-  if (args.explains) args.config.moveData(directory);
-  else args.config.override('dir', byteString(directory));
-  return { ...args, hasDir: true, parameters: [...args.parameters, 'dir'] };
-}
-
-/** A project file that was added or moved changes the directory, and so does a run elsewhere in a workspace. */
-function checkNeighbours(directory: string): void {
-  const home = dirname(directory);
-  const chain = projectChain(home);
-  const hasFile = isThere(join(home, PROJECT_FILE));
-  const isRoot = ['.git', 'package.json'].some((name) => isThere(join(home, name)));
-  const root = hasFile ? (chain.at(-1) as string) : home;
-  const isLeft = (one: string): boolean =>
-    one !== home &&
-    keepsData(join(one, UP_DIRECTORY)) &&
-    !isThere(join(one, PROJECT_FILE)) &&
-    projectChain(one).includes(root);
-  const left = hasFile || isRoot ? [root, ...subdirectoriesOf(root)].filter(isLeft) : [];
-  if (left.length === 0) return;
-  const earlier = left.map((one) => join(one, UP_DIRECTORY));
-  throw new Error(
-    [
-      `an earlier run has kept data in ${earlier.join(' and ')}, but the project's directory is now ${directory}.`,
-      '  To use that data, stop its servers and move one directory:',
-      ...earlier.map((one) => `    mv ${shown(one)} ${shown(directory)}`),
-      '  To start empty, and leave it where it is:',
-      `    mkdir ${shown(directory)}`,
-    ].join('\n'),
-  );
-}
-
-/** For a run without `--dir`. @throws {Error} When the last one has kept its data elsewhere. */
-export function checkLastDirectory(directory: string): void {
-  const last = resolve(directory, lastUp(directory)?.data ?? '');
-  if (last === directory || !keepsData(last)) return;
-  throw new Error(
-    `the last run has kept its data in ${last}. To use it, pass --dir ${shown(last)}. To leave it there, pass --dir ${shown(directory)} once`,
-  );
-}
-
-export function settingsOf(
-  { file, variables }: RunPlan,
+function settingsOf(
+  { file, planned: variables }: RunPlan,
   { given }: ExecArguments,
 ): UpRecord['settings'] {
   const servers = file.servers.map(({ addresses, name, options, sentinel }) => [
@@ -109,65 +40,85 @@ export function settingsOf(
   return {
     project: hashOf(servers),
     given: given.length > 0 ? hashOf(given) : undefined,
-    logins: variables.logins.map(hashOf),
     variables: Object.fromEntries([...byName].map(([name, all]) => [name, keysOf(all)])),
   };
 }
 
 /** Why the running servers are not those that this command line would start; undefined if they are. One without settings takes any. */
 export function differenceTo(
-  { isPartial, routes, settings }: UpRecord,
+  { isPartial, routes, servers, settings }: UpRecord,
   plan: RunPlan,
   args: ExecArguments,
 ): string | undefined {
   const own = settingsOf(plan, args);
+  if (servers === undefined) return 'an older version of valkey-ts has started them';
   if (own.project !== settings.project)
     return 'the project file, or a variable that it names, has changed';
-  if ((own.given ?? settings.given) !== settings.given) return 'they have other settings';
-  const sockets =
-    own.given === settings.given ? plan.servers.flatMap(({ listening }) => listening.sockets) : [];
+  if ((own.given ?? settings.given) !== settings.given) return OTHER_SETTINGS;
+  const sockets = own.given === settings.given ? plan.servers.flatMap((one) => one.sockets) : [];
   const missing =
-    plan.table.find(
-      (one) => routedPort(routes.ports, one) === undefined && !routes.own.includes(addressKey(one)),
-    ) ?? sockets.find((one) => !routes.listening?.includes(addressKey(one)));
+    plan.servers
+      .flatMap(({ described }) => described.rows)
+      .find(
+        (one) =>
+          routedPort(routes.ports, one) === undefined && !routes.own.includes(addressKey(one)),
+      ) ?? sockets.find((one) => !routes.listening?.includes(addressKey(one)));
   if (missing !== undefined) return `they do not serve ${formatAddress(missing)}`;
   const isMoved = ([name, key]: [string, string]): boolean =>
     (settings.variables[name] ?? key) !== key &&
-    plan.servers.some(({ setup }) => setup.described.hasUsualAddresses);
+    plan.servers.some(({ described }) => described.hasUsualAddresses);
   const [moved] = Object.entries(own.variables).find(isMoved) ?? [];
   if (moved !== undefined) return `${moved} has changed`;
-  if (own.logins.some((one) => !settings.logins.includes(one))) return 'a variable has a new login';
   return isPartial && args.detaches ? 'one has been shut down' : undefined;
 }
 
 /**
- * Prints where the servers are, and records that until the process exits.
+ * Opens the consoles, prints where the servers are, and records that until the process exits.
  *
- * @param consoles - A URL for each.
  * @returns A function that brings the record up to date.
  */
-export function announce(
+export async function announce(
+  directory: string,
   running: readonly RunningServer[],
-  consoles: readonly string[],
-  { ips, listening, ports, rules }: Routes,
-  own: Pick<UpRecord, 'hasCommand' | 'log' | 'settings'> & {
-    readonly directory: string;
-    readonly data: string;
-  },
-): () => void {
-  const [first] = running as [RunningServer];
-  const { data, directory, ...others } = own;
-  const current = (): UpRecord => ({
-    ...others,
+  { ips, listening, ports, rules, run }: Routes,
+  plan: RunPlan,
+  args: ExecArguments,
+): Promise<() => void> {
+  const dumps = followDumps(directory, running);
+  const earlier = lastUp(directory)?.consolePorts ?? {};
+  const consolePorts: Record<string, number> = {};
+  const consoles = await Array.fromAsync(running, async (one) => {
+    const name = one.setup.described.names[0] as string;
+    // Another process may have taken the port of the last run.
+    const url =
+      consoleUrlOf(one) ?? (await openConsole(one, earlier[name]).catch(() => openConsole(one)));
+    if (consoleUrlOf(one) === undefined) consolePorts[name] = Number(new URL(url).port);
+    return url;
+  });
+  const own = {
     pid: process.pid,
-    addresses: [plainAddressOf(first), ...running.flatMap(({ sockets }) => sockets)].map(
-      ({ host, port }) => ({ host, port }),
-    ),
-    isCluster: first.deployment.primary.engine.cluster !== null,
-    isPartial: running.some(({ deployment }) => deployment.servers.some(({ isDown }) => isDown)),
-    lines: running.flatMap((one, i) => [...describe(one), `the console is at ${consoles[i]}`]),
-    data: relative(directory, data),
+    hasCommand: args.command !== null,
+    log: process.env[LOG_VARIABLE],
+    settings: settingsOf(plan, args),
+    data: relative(directory, args.config.path('dir')),
     routes: { ips, listening, ports, own: rules.own },
+    consolePorts,
+  };
+  const current = (): UpRecord => ({
+    ...own,
+    dumps: dumps(),
+    addresses: running
+      .flatMap((one) => [plainAddressOf(one), ...one.setup.sockets])
+      .map(({ host, port }) => ({ host, port })),
+    servers: (run?.servers ?? []).map((one, i) => ({
+      ...one,
+      address: plainAddressOf(running[i] as RunningServer),
+    })),
+    isPartial: running.some(({ deployment }) => deployment.servers.some(({ isDown }) => isDown)),
+    lines: running.flatMap((one, i) => [
+      ...describe(one, running.length > 1),
+      `the console is at ${consoles[i]}`,
+    ]),
   });
   // Whoever waits for the record or for the last line must find the other.
   const update = own.log === undefined ? recordUp(directory, current) : undefined;
@@ -187,9 +138,10 @@ const plainAddressOf = ({ deployment }: RunningServer): Address =>
   loopbackAt(deployment.currentPrimary.port);
 
 /** Without a password, because it is printed. */
-function describe(server: RunningServer): string[] {
-  const { deployment, setup, sockets } = server;
-  const { name } = setup.described;
+function describe(server: RunningServer, hasOthers: boolean): string[] {
+  const { deployment, setup } = server;
+  const { described, sockets } = setup;
+  const name = described.name ?? (hasOthers && described.hasUsualAddresses && described.names[0]);
   const urlOf = (address: Address): string => {
     if (address.port === 0) return address.host;
     const { engine, isDown, tlsPort } = deployment.serverAt(address);

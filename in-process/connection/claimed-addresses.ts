@@ -74,9 +74,9 @@ export function linkByRoute(
   const openStream = (isSecureSocket: boolean) => {
     // After a refusal or a timeout the client would connect again and again, with nothing left to handle its errors.
     if (testFile.hasEnded) return null;
-    const { logins, open, server } = follow(route, options.address);
+    const { acceptsAnyLogin, open, server } = follow(route, options.address);
     const isSecure = isSecureSocket && server.engine.listener.portFor(true) !== 0;
-    return open?.() ?? new EngineStream(server.engine, null, { isSecure, logins, route });
+    return open?.() ?? new EngineStream(server.engine, null, { isSecure, acceptsAnyLogin, route });
   };
   return linkSocket(socket, { ...options, open: openStream });
 }

@@ -4,7 +4,7 @@
  */
 
 import { ByteQueue } from '../../protocol/bytes/byte-queue.js';
-import type { UrlLogin } from '../../protocol/connection.js';
+import { latin1 } from '../../protocol/bytes/bytes.js';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import { MAX_CLIENTS } from '../../protocol/refusals/clients.js';
 import type { Request } from '../../protocol/request.js';
@@ -16,7 +16,7 @@ import { Loopback } from './loopback.js';
 import type { ClientRoute, RouteTarget } from './route.js';
 import { sessionOf } from './session.js';
 
-export interface ConnectionOptions extends Pick<RouteTarget, 'logins'> {
+export interface ConnectionOptions extends Pick<RouteTarget, 'acceptsAnyLogin'> {
   /** Whether the client takes the connection for TLS: a cluster then tells it the ports for TLS. */
   readonly isSecure?: boolean;
   /** How the client has found the server, if it did by an address. */
@@ -46,7 +46,7 @@ export class EngineConnection extends ProcessTransport {
 
   /** The size of the requests that were written, but have not reached the server. */
   pendingBytes = 0;
-  logins: RouteTarget['logins'];
+  acceptsAnyLogin: RouteTarget['acceptsAnyLogin'];
 
   private server: Server;
   private loopback: Loopback;
@@ -54,8 +54,8 @@ export class EngineConnection extends ProcessTransport {
   private keepsAlive = false;
   private readonly reader: ReplyConsumer;
   readonly route: ClientRoute | undefined;
-  /** The client's last login with a password, as byte strings. */
-  private login: UrlLogin | null = null;
+  /** The client's last login with a password. */
+  private login: readonly Uint8Array[] | null = null;
   /** Null when the connection was refused because of `maxclients`. */
   private client: Client | null = null;
   private readonly replies = new ByteQueue(true);
@@ -66,7 +66,7 @@ export class EngineConnection extends ProcessTransport {
     super();
     this.isSecure = options.isSecure ?? false;
     this.route = options.route;
-    this.logins = options.logins;
+    this.acceptsAnyLogin = options.acceptsAnyLogin;
     this.server = server;
     this.loopback = Loopback.of(server);
     this.reader = reader;
@@ -96,14 +96,14 @@ export class EngineConnection extends ProcessTransport {
    * Continues the connection at another server, without the client noticing: see session.ts. If that is not possible,
    * the connection is closed, and the client has to reconnect.
    */
-  moveTo({ logins, server }: RouteTarget): void {
+  moveTo({ acceptsAnyLogin, server }: RouteTarget): void {
     const before = this.client as Client;
     const { blocked, waiting } = before;
     const session = blocked && waiting?.awaits !== 'keys' ? null : sessionOf(before, this.login);
     this.server.clients.forget(before);
     if (session === null) return this.end();
     this.server = server.engine;
-    this.logins = logins;
+    this.acceptsAnyLogin = acceptsAnyLogin;
     this.loopback.hold(this, false);
     this.loopback = Loopback.of(server.engine);
     this.keepAlive(this.keepsAlive);
@@ -122,7 +122,7 @@ export class EngineConnection extends ProcessTransport {
   }
 
   loggedIn(user: string, password: string): void {
-    this.login = { user, password };
+    this.login = [latin1(user), latin1(password)];
   }
 
   /** Sends requests as a socket does: they reach the server later. The caller must not change the bytes. */

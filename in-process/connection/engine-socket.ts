@@ -54,8 +54,8 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
   private connect(address: Address, route: ClientRoute): void {
     if (this.destroyed || testFile.hasEnded) return;
     try {
-      const { logins, server } = follow(route, address);
-      this.connection = new EngineConnection(server.engine, this, { logins, route });
+      const { acceptsAnyLogin, server } = follow(route, address);
+      this.connection = new EngineConnection(server.engine, this, { acceptsAnyLogin, route });
     } catch (error) {
       return void this.destroy(error as Error);
     }

@@ -1,6 +1,5 @@
 /** How a client that only knows an address finds its server. */
 import type { Socket } from 'node:net';
-import type { UrlLogin } from '../../protocol/connection.js';
 import type { Address } from '../../redirect/address.js';
 import { refusalOf } from '../../redirect/address-guard.js';
 import type { Server } from '../../server/server.js';
@@ -18,8 +17,8 @@ export interface RouteTarget {
   readonly server: LocalServer;
   /** Opens the connection that the socket stands for. Default: one to the engine. */
   readonly open?: (() => Socket) | undefined;
-  /** The logins that this connection accepts besides those of the server's users. */
-  readonly logins?: readonly UrlLogin[] | 'any' | undefined;
+  /** See `Authentication.acceptsAnyLogin`. */
+  readonly acceptsAnyLogin?: boolean | undefined;
   /** Whether the server has no claim to the address, but is the one of the running suite. */
   readonly isDefault?: boolean;
 }

@@ -1,6 +1,4 @@
 /** Repeats on another server what a client has set up on its connection, so that it need not reconnect. */
-import { latin1 } from '../../protocol/bytes/bytes.js';
-import type { UrlLogin } from '../../protocol/connection.js';
 import type { RequestArgument } from '../../protocol/request-writer.js';
 import type { Client } from '../../server/clients/state/client.js';
 import { ReplyMode } from '../../server/clients/state/options.js';
@@ -13,16 +11,16 @@ const SUBSCRIBE = { channel: 'SUBSCRIBE', pattern: 'PSUBSCRIBE', shardChannel: '
 /**
  * The commands that give a new connection the state of this one.
  *
- * @param login - The client's last login, as byte strings.
+ * @param login - The user and the password of the client's last login.
  * @returns Null if that state depends on the old server: a transaction, a client-side cache, or unfinished requests.
  */
-export function sessionOf(client: Client, login: UrlLogin | null): Words[] | null {
+export function sessionOf(client: Client, login: Words | null): Words[] | null {
   const { db, input, options, resp, subscriptions, tracking, transaction } = client;
   const isUnfinished = client.paused || client.closing || input.end > 0;
   const isMuted = options.replyMode !== ReplyMode.on;
   if (isUnfinished || isMuted || tracking !== null || transaction?.isOpen) return null;
   const commands: Words[] = [];
-  if (login !== null) commands.push(['AUTH', latin1(login.user), latin1(login.password)]);
+  if (login !== null) commands.push(['AUTH', ...login]);
   if (resp === 3) commands.push(['HELLO', 3]);
   if (db.id !== 0) commands.push(['SELECT', db.id]);
   for (const kind of TOPIC_KINDS) {

@@ -13,8 +13,8 @@ const LINE = /^[ \t#]*(?:export[ \t]+)?([\w.-]+)[ \t]*(?:=|: )(.*)|^[ \t]*([^#\s
 /** Reads up to `MAX_BYTES` in all, the smallest files first. Throws nothing. */
 export function variablesOfFiles(): Variable[] {
   const files = orElse([], () =>
-    [...directoriesOf(process.cwd()).reverse(), ...subdirectoriesOf(process.cwd())].flatMap(
-      envFilesIn,
+    [...directoriesOf(process.cwd()).reverse(), ...subdirectoriesOf(process.cwd()).keys()].flatMap(
+      (one) => envFilesIn(one),
     ),
   ).flatMap((path) => orElse([], () => [{ path, size: statSync(path).size }]));
   let room = MAX_BYTES;

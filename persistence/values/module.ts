@@ -50,6 +50,9 @@ export type LoadSteps<Value extends Collection = Collection> = (
   version: number,
 ) => Reading<Value>;
 
+const REMEDY =
+  'Load its module. --bundle has JSON, Bloom and Search, and --emulate redis has all built-in ones';
+
 /** The steps of a `load` that has them: see `modules/incremental-load.ts`. */
 export function loadStepsOf({ load }: ValueType): LoadSteps | undefined {
   return (load as { steps?: LoadSteps }).steps;
@@ -218,7 +221,7 @@ export class ModuleFormats {
     const name = moduleTypeName(id);
     const data = [...this.auxiliaries].find((one) => one.name === name);
     if (data === undefined) {
-      return `The RDB file contains AUX module data I can't load: no matching module '${name}'`;
+      return `The RDB file contains AUX module data I can't load: no matching module '${name}'. ${REMEDY}`;
     }
     const parts = new ModuleReader(reader, heap);
     yield* parts.waitFor(Infinity);
@@ -261,7 +264,7 @@ function* expectEnd(parts: ModuleReader): Reading<void> {
 }
 
 function noSuchModuleType(id: bigint): string {
-  return `The RDB file contains module data I can't load: no matching module type '${moduleTypeName(id)}'`;
+  return `The RDB file contains module data I can't load: no matching module type '${moduleTypeName(id)}'. ${REMEDY}`;
 }
 
 /** Running out of memory is no fault of the data, so that error is thrown on. */

@@ -1,9 +1,7 @@
 /** Authentication: which clients are logged in, and as whom. */
 
-import { byteString } from '../../protocol/bytes/bytes.js';
-import type { UrlLogin } from '../../protocol/connection.js';
 import { WRONG_PASSWORD } from '../../protocol/refusals/clients.js';
-import { DEFAULT_USER, type User } from '../acl/user.js';
+import type { User } from '../acl/user.js';
 import { EVERYTHING, type Users } from '../acl/users.js';
 import type { Config } from '../config/config.js';
 import type { Clients } from './clients.js';
@@ -20,12 +18,10 @@ export interface AuthenticationParts {
 }
 
 export class Authentication {
-  /** The logins that every connection accepts besides those of the users. `valkey-ts exec` sets them. */
-  logins: readonly UrlLogin[] = [];
+  /** Whether any login succeeds while there is no password and no other user, so that a test can use its production URL. */
+  acceptsAnyLogin = false;
   /** Set if the server has started with a password or users. It then accepts no other login. */
   hasOwnLogins = false;
-  /** Called for each failed login. */
-  onRejected: (client: Client) => void = () => {};
   private readonly config: Config;
   private readonly parts: AuthenticationParts;
 
@@ -53,37 +49,29 @@ export class Authentication {
    */
   authenticate(client: Client, name: string, password: string, command: Uint8Array): void {
     const { acl, denials } = this.parts;
-    const known = acl.users.get(name);
-    const ofUrl = this.userOfUrl(client, name);
-    // A user that needs no password must not give a token more permissions, nor hide a wrong password in a test.
-    const isTooLax = known?.needsNoPassword && (client.isRest || ofUrl !== undefined);
-    const user = known ?? ofUrl;
-    if (user && (ofUrl?.accepts(password) || (known?.accepts(password) && !isTooLax))) {
+    const isLenient = this.isLenientTo(client);
+    const user = acl.users.get(name) ?? (isLenient ? this.guestNamed(name) : undefined);
+    // A user that needs no password must not give a token more permissions.
+    if (user?.accepts(password) && !(user.needsNoPassword && client.isRest)) {
       this.logIn(client, user);
       client.transport?.loggedIn?.(name, password);
       return;
     }
     denials.note(client, { reason: 'auth', object: command, username: name });
-    this.onRejected(client);
     throw WRONG_PASSWORD;
   }
 
-  /** The user that the logins of a test's environment describe; undefined if they have none of this name. */
-  userOfUrl({ transport }: Client, name: string, isRequired = false): User | undefined {
-    const logins = transport?.logins ?? this.logins;
-    const hasPassword = () => this.parts.acl.users.get(name)?.needsNoPassword === false;
-    if (logins.length === 0 || this.hasOwnLogins || hasPassword()) return undefined;
-    const rules =
-      logins === 'any'
-        ? ['nopass']
-        : logins
-            .filter(
-              ({ isOptional, user }) => byteString(user) === name && !(isRequired && isOptional),
-            )
-            .map(({ password }) => (password === '' ? 'nopass' : `>${byteString(password)}`));
-    if (rules.length === 0) return undefined;
+  /** Whether any login of this client succeeds now. */
+  isLenientTo({ transport }: Client): boolean {
+    const isWanted = this.acceptsAnyLogin || transport?.acceptsAnyLogin === true;
+    return (
+      isWanted && !this.hasOwnLogins && this.admitsAll && this.parts.acl.users.all.length === 1
+    );
+  }
+
+  private guestNamed(name: string): User {
     const user = this.parts.acl.users.make(name);
-    user.change([...EVERYTHING, ...rules]);
+    user.change([...EVERYTHING, 'nopass']);
     return user;
   }
 
@@ -121,25 +109,21 @@ export class Authentication {
     // The server's own clients have no user.
     if (client.id === INTERNAL_CLIENT_ID) return;
     login.user = this.parts.acl.users.default;
-    login.isAuthenticated = this.admits(client);
+    login.isAuthenticated = this.admitsAll;
     limits.authenticated = login.isAuthenticated;
   }
 
   /** Authenticated clients stay so. Whether the others need AUTH depends on the default user. */
   defaultUserChanged(): void {
     for (const client of this.parts.clients.values()) {
-      client.limits.authenticated = client.login.isAuthenticated || this.admits(client);
+      client.limits.authenticated = client.login.isAuthenticated || this.admitsAll;
     }
   }
 
   /** Whether a client may run commands without AUTH. */
-  private admits(client: Client): boolean {
+  private get admitsAll(): boolean {
     const { isOn, needsNoPassword } = this.parts.acl.users.default;
-    return (
-      isOn &&
-      needsNoPassword &&
-      this.userOfUrl(client, DEFAULT_USER, true)?.needsNoPassword !== false
-    );
+    return isOn && needsNoPassword;
   }
 
   /** `requirepass` is the only password of the default user. */

@@ -101,10 +101,8 @@ const auth = command(
     const { server, client } = call;
     if (call.argc > 3) throw SYNTAX_ERROR;
     const hasPassword =
-      !server.authentication.needsNoPassword ||
-      server.authentication.userOfUrl(client, DEFAULT_USER);
+      !server.authentication.needsNoPassword || server.authentication.isLenientTo(client);
     if (call.argc === 2 && !hasPassword) {
-      server.authentication.onRejected(client);
       throw NO_PASSWORD_SET;
     }
     const user = call.argc === 3 ? call.text(1) : DEFAULT_USER;

@@ -18,8 +18,13 @@ import { ReplyWriter } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import type { CallMaker, ClientCall } from '../clients/call.js';
 import type { Clients } from '../clients/clients.js';
+import { missingModule } from '../command-table/missing-module.js';
 import type { CommandEntry, CommandTable } from '../command-table/table.js';
-import { unknownCommandOf, unknownSubcommandOf } from '../command-table/unknown-command.js';
+import {
+  printableNameOf,
+  unknownCommandOf,
+  unknownSubcommandOf,
+} from '../command-table/unknown-command.js';
 import type { ServerContext } from '../context/context.js';
 import { errorForLog } from '../log/user-data.js';
 import {
@@ -304,8 +309,15 @@ export class AofReplay {
     else if (entry.subcommands !== null && request.argc > 1) refusal = unknownSubcommandOf(request);
     else if (!entry.arityFits(request.argc)) refusal = wrongArity(entry.fullName);
     if (entry !== undefined && refusal === null) return entry;
+    const module = missingModule(
+      printableNameOf(request).replace(/\..*|^[^.]*$/, ''),
+      this.parts.commands,
+    );
+    const remedy = module
+      ? `. Start with "loadmodule ${module.name}", or with ${module.option}`
+      : '';
     throw this.failure(
-      `Error reading the append only file ${this.name}, error: ${textOf(refusal)}`,
+      `Error reading the append only file ${this.name}, error: ${textOf(refusal)}${remedy}`,
     );
   }
 

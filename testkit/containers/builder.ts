@@ -171,7 +171,7 @@ export class ContainerBuilder {
 
   withAutoCleanup(cleansUp: boolean): this {
     if (cleansUp) return this;
-    throw unsupported('withAutoCleanup(false)', 'Run `npx valkey-ts up` for a server that stays');
+    throw unsupported('withAutoCleanup(false)', 'Run `valkey-ts up` for a server that stays');
   }
 
   withWaitStrategy(_strategy: object): this {

@@ -19,7 +19,7 @@ export interface ClientPlace {
 }
 
 const FILE_FLAGS = ['--cacert', '--cacertdir', '--cert', '--eval', '--key'] as const;
-const USE_PROGRAM = 'Run `npx valkey-ts cli -u URL` with the URL of getConnectionUrl()';
+const USE_PROGRAM = 'Run `valkey-ts cli -u URL` with the URL of getConnectionUrl()';
 
 /** @param input - The client's standard input. */
 export async function runClient(

@@ -4,45 +4,18 @@ import { besideUp } from '../../project/beside-up.js';
 import { A_CLOCK_NAME } from '../../project/data-options.js';
 import { EnvFiles } from '../../project/env-files.js';
 import {
-  derivedNames,
   type ProjectVariables,
   projectVariables,
   variablesAt,
 } from '../../project/file-variables.js';
-import { planAddresses } from '../../project/plan.js';
-import { namedIn, pointVariables, realIn, unsetIn } from '../../project/point-variables.js';
-import { findProjectFile, NO_FILE } from '../../project/project-file.js';
+import { asksToSkip, findProjectFile, type ProjectFile } from '../../project/project-file.js';
 import type { GuardedProject } from '../../redirect/address-guard.js';
-import { isLocal, mayBeTaken } from '../../redirect/local-servers.js';
-import {
-  addressesIn,
-  DEFAULT_ADDRESS,
-  invalidVariable,
-  isUsualVariable,
-  optionalLogins,
-} from '../../redirect/variables.js';
+import { PresetPlan } from './preset-plan.js';
 
-export const FOR_PRESET = {
-  A_CLOCK_NAME,
-  addressesIn,
-  besideUp,
-  DEFAULT_ADDRESS,
-  derivedNames,
-  findProjectFile,
-  invalidVariable,
-  isLocal,
-  isUsualVariable,
-  mayBeTaken,
-  NO_FILE,
-  namedIn,
-  optionalLogins,
-  planAddresses,
-  pointVariables,
-  realIn,
-  unsetIn,
-};
+export const FOR_PRESET = { A_CLOCK_NAME, asksToSkip, besideUp, findProjectFile, PresetPlan };
 
 export interface Project extends GuardedProject {
+  readonly file: ProjectFile;
   readonly files: EnvFiles;
 }
 
@@ -54,10 +27,10 @@ export function readProject(): Project {
   return {
     file,
     files,
-    allow: file?.allow ?? [],
+    allow: file.allow,
     preferred: files.preferred,
     variablesAt(directory) {
-      variables ??= projectVariables(files, file ?? NO_FILE, {});
+      variables ??= projectVariables(files, file, {});
       return variablesAt(variables, directory);
     },
   };

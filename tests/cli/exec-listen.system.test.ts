@@ -28,7 +28,7 @@ t.test('by default it listens at port 6379, on loopback only', needsOwnNetwork()
     {
       code: 1,
       stdout: /^$/,
-      stderr: /^valkey-ts: another process listens at localhost:6379/,
+      stderr: /^valkey-ts: another run of valkey-ts exec listens at localhost:6379/,
     },
   );
 });
@@ -58,7 +58,7 @@ t.test('each local address gets a socket, and the server reports them', async (t
     VALKEY_URL: 'redis://cache.invalid/1',
   };
   const { stdout } = await run(exec('node', '-p', 'child_process.execSync("env").toString()'), env);
-  t.strictSame(stdout.match(/^(REDIS|VALKEY)_(URL|HOST|PORT).*/gm).sort(), [
+  t.strictSame(stdout.match(/^(REDIS|VALKEY)_URL.*/gm).sort(), [
     `REDIS_URL=${env.REDIS_URL}`,
     `VALKEY_URL=redis://127.0.0.1:${port}/1`,
   ]);
@@ -173,7 +173,8 @@ for (const [title, renames] of Object.entries(RENAMES)) {
     const { run } = project(t, { [FILE]: { servers } });
     const client = exec(...options, '--', 'node', 'sentinel.mjs', `${port}`);
     t.hasStrict(JSON.parse((await run([...client, '1'])).stdout), { count: 6 });
-    t.hasStrict(resultOf(await run(client)), { count: 7 });
+    const second = await run(client);
+    t.hasStrict(resultOf(second), { count: 7 }, `the second run: ${second.stderr}`);
   });
 
   t.test(`a cluster's replica starts with its primary's data with ${title}`, async (t) => {

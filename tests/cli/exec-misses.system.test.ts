@@ -78,28 +78,21 @@ t.test('a run without a client says so', async (t) => {
   );
 });
 
-t.test('a command that fails before it connects gets only a hint with evidence', async (t) => {
-  const { cwd, run } = project(t, {
-    'package.json': { scripts: { test: 'jest', 'test:db': 'sh db.sh' } },
-    'db.sh': `\${SERVER:-redis-server}`,
-  });
-  for (const [script, hints] of Object.entries({
-    'exit 1': null,
-    'npm test': null,
-    'npm run test:db': ['PATH has no redis-server. If the command needs that, add --programs'],
-  })) {
-    const { stderr } = await run(exec('--', '/bin/sh', '-c', script), { PATH: cwd });
-    t.strictSame(stderr.match(/(?<=valkey-ts: ).*/g), hints, script);
-  }
-});
-
-t.test('rejected logins get one hint, without the password', async (t) => {
-  const { run } = project(t);
-  for (const request of ['6379 AUTH secret', '6379 HELLO 3 AUTH app secret']) {
-    const { stderr } = await run(exec('node', 'requests.cjs', request, request));
-    t.matchStrict(stderr, /^(?!.*secret)valkey-ts: a login was rejected.*--requirepass.*\n$/);
-  }
-});
+t.test(
+  'a command that fails before it connects gets a hint only for a missing program',
+  async (t) => {
+    const { cwd, run } = project(t);
+    for (const [script, hints] of Object.entries({
+      'exit 1': null,
+      'redis-server': [
+        'a program was not found. If it is redis-cli or redis-server, add --programs',
+      ],
+    })) {
+      const { stderr } = await run(exec('--', '/bin/sh', '-c', script), { PATH: cwd });
+      t.strictSame(stderr.match(/(?<=valkey-ts: ).*/g), hints, script);
+    }
+  },
+);
 
 t.test('a port that stays unreachable gets one hint', async (t) => {
   const port = await freePorts(4);

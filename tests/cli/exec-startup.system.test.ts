@@ -75,6 +75,7 @@ t.test('each parameter whose text only the engine rejects makes the command wait
       const setup = {
         described: { options: {} },
         options: {},
+        sockets: [],
         plan: { config, parameters: [name] },
       };
       rejected.push([name, needsEngine(setup, { directives: {} })]);

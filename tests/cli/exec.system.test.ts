@@ -160,12 +160,11 @@ t.test('the variables lead to the server, with their login and database', async 
     const client = await createClient({ url: env.VALKEY_URL }).connect();
     const { db, user } = await client.clientInfo();
     say(db, user, await ask(+env.REDIS_PORT, 'AUTH', 'other'), await ask(+env.REDIS_PORT, 'PING'));
-    say((await ask(6379, 'AUTH', 'app', 'wrong')).slice(0, 10));
     client.destroy();`);
   const each = '127.0.0.1,P,redis://app:p%40ss@127.0.0.1:P/2';
   t.hasStrict(await run(exec(...seen), env), {
     code: 0,
-    stdout: `${each},${each}\n2 app +OK +PONG\n-WRONGPASS\n`,
+    stdout: `${each},${each}\n2 app +OK +PONG\n`,
   });
   const cli = findReference()?.cli;
   await t.test('valkey-cli', { skip: !cli && 'Valkey is not installed' }, async (t) => {
@@ -280,7 +279,7 @@ t.test('other traffic, allowed addresses and the listeners of a test are left al
   );
 });
 
-t.test('the file describes the servers, and only their addresses are served', async (t) => {
+t.test('the file describes the servers, and a usual address leads to the main one', async (t) => {
   const { address, bytes, port } = await startDecoy(t);
   const servers = [
     {
@@ -310,7 +309,7 @@ t.test('the file describes the servers, and only their addresses are served', as
     await run(exec('--no-listen', '--timeout', '99', ...clients), { REDIS_URL: address }, 'nested'),
     {
       code: 0,
-      stdout: '7.0 OK :1\nmaxmemory,5242880 timeout,99 ECONNREFUSED\n1 2 3\n',
+      stdout: '7.0 OK :1\nmaxmemory,5242880 timeout,99 +PONG\n1 2 3\n',
     },
   );
   t.equal(bytes(), 0);

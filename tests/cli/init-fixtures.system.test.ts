@@ -43,9 +43,9 @@ async function compareWithCompose(t, { cwd, env, options, project, servers }: Fi
 const layouts = new Set<string>();
 /** Runs each layout of local ports once. */
 async function reachAsWithoutFile(t, { cwd, env, json }: Fixture) {
-  const { defaults, servers } = JSON.parse(json);
+  const { servers } = JSON.parse(json);
   const layout = JSON.stringify(json.match(/"(localhost:\d+|shards|sentinel)"/g));
-  if (!defaults || !servers || layouts.has(layout) || layouts.size === MAX_LAYOUTS) return;
+  if (!servers || layouts.has(layout) || layouts.size === MAX_LAYOUTS) return;
   layouts.add(layout);
   // The routes reserve port 1.
   writeFileSync(

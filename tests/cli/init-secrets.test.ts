@@ -148,3 +148,33 @@ t.test('a password that ends up as the name of a setting is not printed', async 
   for (const [service, f, note] of cases)
     t.matchStrict((await withoutSecret(t, service, { f })).report, note);
 });
+
+t.test('a password keeps its variable and its default, whether or not that is set', async (t) => {
+  const services = { db: redis(1, { command: `--requirepass \${REDIS_PASSWORD:-devpass}` }) };
+  for (const [files, expected] of [
+    [{}, 'devpass'],
+    [{ '.env': 'REDIS_PASSWORD=devpass' }, 'devpass'],
+    [{ '.env': 'REDIS_PASSWORD=mine' }, 'mine'],
+  ]) {
+    const { servers, written } = await translated(t, services, files);
+    t.strictSame(written[0].config.requirepass, { env: 'REDIS_PASSWORD', default: 'devpass' });
+    t.equal(servers[0].config.requirepass, expected);
+  }
+});
+
+t.test('a password or a port in a condition or a loop is not guessed', async (t) => {
+  const start = 'exec redis-server --requirepass pear --port 7001';
+  for (const [script, isKnown] of [
+    [`if [ -f x ]; then ${start}; else exec redis-server; fi`, false],
+    [`if [ -f x ]; then exec redis-server; fi; ${start}`, false],
+    ['P=a; if [ -f x ]; then P=pear; fi; exec redis-server --requirepass $$P', false],
+    ['[ -f x ] && A="--requirepass pear --port 7001"; exec redis-server $$A', false],
+    ['for i in 1 2; do echo "requirepass pear" > c.conf; done; redis-server c.conf', false],
+    [`until [ -f x ]; do sleep 1; done; ${start}`, true],
+  ]) {
+    const command = ['sh', '-c', script];
+    const { json, report } = await translated(t, { db: { image: 'redis', command } });
+    t.strictSame([/requirepass/.test(json), /7001/.test(json)], [isKnown, isKnown], script);
+    t.match(report, 'init cannot know');
+  }
+});

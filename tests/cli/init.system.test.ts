@@ -32,12 +32,13 @@ t.test('exec serves what init has written', async (t) => {
     'docker-compose.yml': { services },
     '.env': 'PW=sesame',
     'package.json': { scripts: { test: 'jest' } },
+    'go.mod': '',
   });
   const { code, stderr, stdout } = await run(INIT);
   t.equal(code, 0);
   t.matchStrict(
     stdout,
-    /locked: redis@7.4 at .*container: dir\n.*npx valkey-ts up -d\n.*\n {2}npx valkey-ts exec -- COMMAND\n.*must not start the containers.\n$/s,
+    /locked: redis@7.4 at .*container: dir\n.* up -d\n.*\n {2}.* exec -- COMMAND\n.*must not start the containers.\n$/s,
   );
   t.matchStrict(stdout, /reads its secrets from:\n {2}\$PW\n/);
   t.notOk((stdout + stderr + readFileSync(join(cwd, FILE))).includes('sesame'));
@@ -92,7 +93,7 @@ t.test('an unpublished port is served, and --no-listen does without it', async (
     'requests.cjs',
     ...requests,
   ];
-  const { cwd, run, write } = project(t);
+  const { cwd, run, write } = project(t, { 'go.mod': '' });
   const initAt = (port: number) => {
     rmSync(join(cwd, FILE), { force: true });
     write('compose.yaml', { services: { db: { image: 'redis', command: `--port ${port}` } } });
@@ -116,13 +117,6 @@ t.test('an unpublished port is served, and --no-listen does without it', async (
   t.equal((await run(exec('--no-listen', ...client))).stdout, '[":1",":2",":3"]\n');
   t.matchStrict(await run(exec(...client)), { code: 1, stderr: /another process listens/ });
   t.equal(decoy.connections(), 0);
-});
-
-t.test('a file without the key defaults adds no variable and no address', async (t) => {
-  const { run } = project(t, { [FILE]: { listen: true, servers: [{ addresses: ['db:6379'] }] } });
-  const script =
-    'JSON.stringify([process.env.REDIS_URL, process.env.VALKEY_TS_ROUTES.includes("localhost")])';
-  t.equal((await run(exec('node', '-p', script))).stdout, '[null,false]\n');
 });
 
 t.test('init reads standard input and --env-file', async (t) => {
@@ -157,7 +151,7 @@ t.test('without a server at the root, init names the files that have one', async
   ];
   for (const reason of [/has no compose.yaml/, /Found no Redis/]) {
     const result = await run(INIT);
-    t.strictSame(result.stdout.match(/(?<=valkey-ts init ).*/g), expected);
+    t.strictSame(result.stdout.match(/(?<=^ {2}\S+ \S+ init ).*/gm), expected);
     t.matchStrict(result, { code: 1, stdout: /exec needs no file/, stderr: reason });
     write('compose.yaml', { services: { db: { image: 'postgres' } } });
   }
@@ -190,7 +184,9 @@ t.test("init suggests the project's package manager", async (t) => {
     [{ 'package-lock.json': '' }, 'npx'],
   ] as const;
   for (const [files, runner] of cases) {
-    const { run } = project(t, { ...files, 'app/package.json': {} });
+    const { run, write } = project(t, { ...files, 'app/package.json': {} });
+    t.notMatch((await run(INIT, {}, 'app')).stdout, runner, 'not where it would download');
+    write('node_modules/.bin/valkey-ts', '');
     const { stdout } = await run(INIT, {}, 'app');
     t.equal(stdout.split('\n').at(-3), `  ${runner} valkey-ts exec -- COMMAND`);
   }

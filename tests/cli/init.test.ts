@@ -36,14 +36,13 @@ t.test('a password from .env is read exactly', async (t) => {
   for (const [text, requirepass] of cases) {
     const { report, server, written } = await translated(t, services, { '.env': text });
     t.strictSame(server.config, { requirepass });
-    t.strictSame(written[0].config, { requirepass: { env: 'PW' } });
+    t.strictSame(written[0].config, { requirepass: { env: 'PW', default: 'usual' } });
     t.notOk(report.includes(requirepass));
   }
   const overridden = await translated(t, services, { '.env': 'PW=a', '.env.development': 'PW=b' });
   t.strictSame(overridden.written[0].config, { requirepass: { env: 'PW', file: '.env' } });
   const fromShell = await translated(t, services, { '.env': 'PW=file' }, { PW: 'shell' });
   t.equal(fromShell.server.config.requirepass, 'shell');
-  t.strictSame((await translated(t, services)).written[0].config, { requirepass: 'usual' });
 });
 
 t.test('only the variables of a server need to be set', async (t) => {

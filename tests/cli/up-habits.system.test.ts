@@ -3,32 +3,12 @@ import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { checkout, FILE, fileAt } from '../helpers/checkout.js';
 import { ROOT } from '../helpers/packed.js';
 import { freePort, freePorts } from '../helpers/ports.js';
 import { exec, needsOwnNetwork, project, VALKEY_TS } from '../helpers/project.js';
 import { until, untilReply } from '../helpers/until.js';
 import { ask } from '../helpers/wire.js';
-
-const FILE = 'valkey-ts.config.json';
-
-/** `valkey(line)` resolves to the exit code and all output. */
-function checkout(t, files = {}) {
-  const made = project(t, { '.git/HEAD': '', ...files });
-  const valkey = async (line, directory = '.', env = {}) => {
-    const { code, stderr, stdout } = await made.run(
-      [...VALKEY_TS, ...line.split(' ')],
-      env,
-      directory,
-    );
-    return `${code} ${stdout}${stderr}`.trim();
-  };
-  t.teardown(() => valkey('down'));
-  return { ...made, valkey };
-}
-
-const fileAt = (port, server = {}, keys = {}) => ({
-  [FILE]: { servers: [{ addresses: `localhost:${port}`, ...server }], ...keys },
-});
 
 t.test('up -d, status and down, from any directory of the project', async (t) => {
   const port = await freePort();
@@ -75,11 +55,11 @@ t.test('a command uses the running servers, if they are the wanted ones', async 
   t.match(await valkey('up --bundle -- true'), /^1 .*already run, but they have other settings/);
   t.match(
     await valkey('up -- true', '.', { JOBS_URL: 'redis://jobs.invalid' }),
-    /^1 .*do not serve jobs.invalid:6379/,
+    /^0 .*restarting .* do not serve jobs.invalid:6379/,
   );
   write(FILE, fileAt(other, { name: 'cache' })[FILE]);
-  t.match(await valkey('up -- true'), /^1 .*the project file, .* has changed/);
-  t.match(await valkey('up -d'), /^0 .*restarting/);
+  t.match(await valkey('up -- true'), /^0 .*restarting .* the project file, .* has changed/);
+  t.match(await valkey('up -d'), /^0 .*already run/);
   t.match(await ask(other, 'GET', 'n'), /\n2/);
 });
 
@@ -114,6 +94,7 @@ t.test('checkouts run side by side, and none finds the servers of another', asyn
     checkout(t, { ...files, '.env': `REDIS_PORT=${port + 1}` }),
   ];
   main.write('trees/a/.git', `gitdir: ${main.cwd}/.git/worktrees/a`);
+  main.write(`trees/a/${FILE}`, files[FILE]);
   await main.valkey('up -d');
   await main.valkey('cli set owner main');
   t.matchStrict(
@@ -161,7 +142,7 @@ t.test('tests run beside the ports of up, and do not reach them', async (t) => {
 
 t.test('no run starts empty beside the data of the last one', async (t) => {
   const port = await freePort();
-  const { cwd, run, valkey, write } = checkout(t, { 'api/package.json': {} });
+  const { cwd, run, valkey, write } = checkout(t, { 'api/.valkey/.gitignore': '*' });
   const count = (options = '', directory = '.') =>
     valkey(`up --port ${port}${options} -- ${VALKEY_TS.join(' ')} cli incr n`, directory);
   t.match(await count('', 'api'), /^0 1\n/);

@@ -136,7 +136,7 @@ t.test('tests neither see nor change its data', async (t) => {
   const own = `this project's own development server, valkey-ts up, listens at localhost:${port}`;
   const beside = await run(exec('--', 'node', ...script));
   t.hasStrict(beside, { code: 1, stdout: '' });
-  t.matchStrict(beside.stderr, new RegExp(`${own}.*--no-listen.*npx valkey-ts down\n`, 's'));
+  t.matchStrict(beside.stderr, new RegExp(`${own}.*--no-listen.* down\n`, 's'));
   t.matchStrict(await run(up()), {
     code: 1,
     stderr: /^valkey-ts: this project's servers already run/,

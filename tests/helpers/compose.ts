@@ -5,7 +5,7 @@ import type { Test } from 'tap';
 import { ComposeProject } from '../../cli/init/compose-project.js';
 import { translate } from '../../cli/init/translate.js';
 import { EnvFiles } from '../../project/env-files.js';
-import { planAddresses } from '../../project/plan.js';
+import { planServers } from '../../project/plan.js';
 import { addressesOf, findProjectFile } from '../../project/project-file.js';
 import { addressKey } from '../../redirect/address.js';
 import { temporaryFolder } from './program.js';
@@ -58,7 +58,7 @@ export async function translated(
   const project = new ComposeProject(options.given ?? [], cwd, env, options);
   const { found, invented, json, notes, servers: plain, sources } = await translate(project);
   writeFileSync(join(cwd, 'valkey-ts.config.json'), json);
-  const { defaults, servers: written = [] } = JSON.parse(json);
+  const { servers: written = [] } = JSON.parse(json);
   const variables = {
     ...env,
     ...Object.fromEntries([...invented.keys()].map((one) => [one, one])),
@@ -77,8 +77,9 @@ export async function translated(
       'a run has the ports of this checkout',
     );
   const described = file.servers;
-  const served = planAddresses(file, { agreed: [], real: [] });
-  t.ok(defaults && served.map(addressKey).includes('localhost:6379'), 'the usual ways still work');
+  const served = planServers(file, { agreed: [], disputed: [], overridden: [], real: [] });
+  const main = served.find(({ isMain }) => isMain);
+  t.ok(main.rows.map(addressKey).includes('localhost:6379'), 'the usual ways still work');
   for (const check of FIXTURE_CHECKS)
     await check(t, { cwd, env, json, options, project, servers: plain });
   const servers = written.map((one, i) => {

@@ -45,24 +45,67 @@ t.test('useServer resets each server of the variables, and moves its clock', asy
   }
 });
 
-t.test('if nothing names the first server, it is the one that the test uses', async (t) => {
+t.test('tests.server is the main server, or the chosen one, whoever connects first', async (t) => {
   const main = `${IMPORTS}
-    const tests = useServer();
+    import { getServer } from 'valkey-ts/register';
+    const tests = useServer({ server: process.env.CHOSEN });
     test('test', async () => {
       for (const host of process.argv.slice(2)) await ask({ host, port: 6379 }, 'SET', host, '1');
+      console.log('by name', await getServer('CACHE_URL').call('DBSIZE'));
       console.log('keys', (await tests.server.call('KEYS', '*')).join());
     });`;
-  const { run } = project(t, { 'main.mjs': main, '.env': 'CACHE_URL=redis://cache.invalid' });
+  const { run, write } = project(t, { 'main.mjs': main });
+  const hosts = ['cache.invalid', 'jobs.invalid', 'localhost'];
   for (const command of [PRESET, exec(...PRESET)]) {
-    for (const host of ['cache.invalid', 'localhost'])
-      t.matchStrict(await run([...command, 'main.mjs', host]), {
-        stdout: `keys ${host}\n`,
-        stderr: /^(valkey-ts: no client.*\n)?$/,
-      });
-    t.matchStrict(await run([...command, 'main.mjs', 'cache.invalid', 'localhost']), {
-      stdout: 'keys cache.invalid\n',
-      stderr: /localhost:6379 has a server of its own, .* useServer\(\{ addresses/,
-    });
+    const output = async (env, order = hosts) => {
+      const { stderr, stdout } = await run([...command, 'main.mjs', ...order], env);
+      return stdout + stderr;
+    };
+    write('.env', 'CACHE_URL=redis://cache.invalid');
+    const only = await output({}, ['localhost', 'cache.invalid']);
+    t.match(only, 'by name 1\nkeys cache.invalid\n');
+    t.match(only, "useServer({ server: 'localhost:6379' })");
+    write('.env', 'CACHE_URL=redis://cache.invalid\nJOBS_URL=redis://jobs.invalid');
+    t.match(
+      await output({}),
+      /by name 1\n.*Cannot tell which server(?=.*'CACHE_URL').*'JOBS_URL'/s,
+    );
+    t.match(await output({ CHOSEN: 'JOBS_URL' }), 'by name 1\nkeys jobs.invalid\n');
+    t.match(await output({ CHOSEN: 'localhost:6379' }), 'keys localhost\n');
+    t.match(await output({ CHOSEN: 'JOB' }), 'No server has the name JOB');
+  }
+});
+
+t.test('useServer replaces the main server of a file, or the one that it names', async (t) => {
+  const main = `${IMPORTS}
+    const tests = useServer({ server: process.env.CHOSEN });
+    for (const title of ['first', 'second'])
+      test(title, async () => {
+        for (const host of ['jobs.invalid', 'cache.invalid']) await ask({ host, port: 6379 }, 'INCR', host);
+        console.log(title, JSON.stringify(tests.server.dump()), (await tests.server.call('CONFIG', 'GET', 'timeout'))[1]);
+      });`;
+  const servers = [
+    { name: 'jobs', addresses: 'jobs.invalid', config: { timeout: 1 } },
+    { name: 'cache', addresses: ['cache.invalid', 'localhost'], config: { timeout: 2 } },
+  ];
+  const { run } = project(t, { 'main.mjs': main, 'valkey-ts.config.json': { servers } });
+  for (const command of [PRESET, exec(...PRESET)])
+    for (const [env, expected] of [
+      [{}, 'second {"cache.invalid":"1"} 2'],
+      [{ REDIS_URL: 'redis://jobs.invalid' }, 'second {"jobs.invalid":"1"} 1'],
+      [{ CHOSEN: 'jobs' }, 'second {"jobs.invalid":"1"} 1'],
+    ])
+      t.matchStrict((await run([...command, 'main.mjs'], env)).stdout, expected);
+});
+
+t.test('a file without addresses changes nothing about variables', async (t) => {
+  const main = `${IMPORTS}
+    console.log(process.env.REDIS_URL);
+    process.env.JOBS_URL = 'redis://jobs.invalid';
+    console.log(await ask({ host: 'jobs.invalid', port: 6379 }, 'PING'));`;
+  for (const file of [{}, { listen: false, servers: [{ emulate: 'redis@7.0' }] }]) {
+    const { run } = project(t, { 'main.mjs': main, 'valkey-ts.config.json': file });
+    t.equal((await run([...PRESET, 'main.mjs'])).stdout, 'undefined\n+PONG\n');
   }
 });
 

@@ -130,7 +130,7 @@ t.test('the remedies of exec can be pasted', async (t) => {
   const { code, stderr, stdout } = await run(command);
   t.strictSame([code, stdout], [1, '']);
   t.match(stderr, `another process listens at localhost:${real.port}.`);
-  const [again, ...others] = stderr.match(/^ +(npx|docker|kill) .*/gm);
+  const [again, ...others] = stderr.match(/^ {4}[^{\n]+$/gm);
   t.strictSame(others, [], 'no command stops the server, which could lose its data');
   const started = { code: 0, stdout: /^it's redis:\/\/127.0.0.1:\d+\/1\n$/ };
   t.matchStrict(await run(['sh', '-c', again]), started);

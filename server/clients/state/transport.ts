@@ -1,5 +1,4 @@
 /** What connects a client to its peer: a socket, or code inside the process. */
-import type { UrlLogin } from '../../../protocol/connection.js';
 import type { Refusal } from '../../../protocol/refusals/refusal.js';
 import type { ReplySink } from '../../../protocol/reply-buffer.js';
 import type { Request } from '../../../protocol/request.js';
@@ -28,8 +27,8 @@ export interface Transport extends ReplySink {
   refuseOverRest?(entry: CommandEntry | undefined, request: Request): Refusal | null;
   /** Only the console and the REST API have this: whether the login or token has stopped being valid. */
   readonly isWithdrawn?: boolean;
-  /** Only a test's connection has this: the logins that it accepts besides those of the server's users. */
-  readonly logins?: readonly UrlLogin[] | 'any' | undefined;
+  /** Only a test's connection has this: see `Authentication.acceptsAnyLogin`. */
+  readonly acceptsAnyLogin?: boolean | undefined;
   /** Only a test's connection and the console have this: the client has logged in with a password. */
   loggedIn?(name: string, password: string): void;
   /** Whether it is encrypted. */
