@@ -64,9 +64,8 @@ export class Storage {
   }
 
   private claim(claimFiles: typeof claimDataFiles): void {
-    const { cluster, context } = this.engine;
-    if (persists(context.config.values)) startThreadPool();
-    claimFiles(this.engine, cluster === null && (context.isReplica || this.willFollow));
+    if (persists(this.engine.context.config.values)) startThreadPool();
+    claimFiles(this.engine, this.willFollow);
   }
 
   /** Before a restart: writes an AOF that awaits its rewrite, because the server may be closed before it returns. */

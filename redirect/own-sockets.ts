@@ -1,20 +1,29 @@
 /** Finds the listening servers and the open sockets of this process, including those of other code. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { Server, Socket } from 'node:net';
 import { type Address, addressKey, hostKey } from './address.js';
 import { ReplacedMethod } from './replaced-method.js';
 
 const MAX_CLOSED = 1000;
+const LISTEN_CHANNEL = 'tracing:net.server.listen:asyncStart';
 
 export class OwnSockets {
-  /** Servers that began to listen while `listen` was replaced. Node does not list those that are unreferenced. */
+  /** Servers that began to listen while `listen` was installed. Node does not list those that are unreferenced. */
   private readonly servers = new Set<Server>();
-  readonly listen = new ReplacedMethod(Server.prototype, 'listen', (self) => {
-    const server = self as Server;
+  private readonly onListen = (message: unknown): void => {
+    const { server } = message as { server: Server };
     const forget = () => server.listening || this.servers.delete(server);
     this.servers.add(server);
     (server as EventEmitter).once('close', forget).once(errorMonitor, forget);
-  });
+  };
+  readonly listen = {
+    install: (): void => {
+      this.listen.restore();
+      subscribe(LISTEN_CHANNEL, this.onListen);
+    },
+    restore: (): void => void unsubscribe(LISTEN_CHANNEL, this.onListen),
+  };
   /** Counts the listeners that have closed. */
   closedCount = 0;
   /** The addresses of the latest of them. */

@@ -2,8 +2,8 @@
  * Timeouts of blocked clients: a binary heap ordered by time, with one timer for all.
  *
  * Each item stores its index in the heap, so that it can be removed in O(log n) before its timeout.
- * Source: Williams, "Algorithm 232: Heapsort" (1964).
  */
+import { type HeapOrder, removeAt, rise } from '../../runtime/binary-heap.js';
 import { elapsedWithSkips, MAX_TIMER_MS, type Timer } from '../../runtime/clock.js';
 import type { ServerContext } from './context.js';
 
@@ -13,6 +13,13 @@ export interface Timeout {
   /** Index in the heap; -1 while the item is not in it. */
   heapAt: number;
 }
+
+const BY_TIME: HeapOrder<Timeout> = {
+  precedes: (item, other) => item.dueAtMs < other.dueAtMs,
+  placed(item, at) {
+    item.heapAt = at;
+  },
+};
 
 export class TimeoutTable<T extends Timeout> {
   private readonly context: ServerContext;
@@ -37,22 +44,14 @@ export class TimeoutTable<T extends Timeout> {
   }
 
   add(item: T): void {
-    item.heapAt = this.heap.length;
-    this.heap.push(item);
-    this.rise(item);
+    rise(this.heap, item, this.heap.length, BY_TIME);
     this.startTimer();
   }
 
   /** Removes an item, if it is in the table. */
   remove(item: T): void {
-    const at = item.heapAt;
-    if (at === -1) return;
+    if (item.heapAt !== -1) removeAt(this.heap, item.heapAt, BY_TIME);
     item.heapAt = -1;
-    const last = this.heap.pop() as T;
-    if (last === item) return;
-    this.place(last, at);
-    this.rise(last);
-    this.sink(last);
   }
 
   stop(): void {
@@ -82,35 +81,5 @@ export class TimeoutTable<T extends Timeout> {
       this.onTimeout(first);
     }
     this.startTimer();
-  }
-
-  private place(item: T, at: number): void {
-    this.heap[at] = item;
-    item.heapAt = at;
-  }
-
-  private rise(item: T): void {
-    const { heap } = this;
-    for (let at = item.heapAt; at > 0; at = item.heapAt) {
-      const parentAt = (at - 1) >> 1;
-      const parent = heap[parentAt] as T;
-      if (parent.dueAtMs <= item.dueAtMs) return;
-      this.place(parent, at);
-      this.place(item, parentAt);
-    }
-  }
-
-  private sink(item: T): void {
-    const { heap } = this;
-    for (;;) {
-      const at = item.heapAt;
-      const left = heap[at * 2 + 1];
-      const right = heap[at * 2 + 2];
-      const least = right !== undefined && right.dueAtMs < (left as T).dueAtMs ? right : left;
-      if (least === undefined || least.dueAtMs >= item.dueAtMs) return;
-      const leastAt = least.heapAt;
-      this.place(least, at);
-      this.place(item, leastAt);
-    }
   }
 }

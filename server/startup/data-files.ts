@@ -19,17 +19,23 @@ const FORBIDDEN_BY_NODE = 'ERR_ACCESS_DENIED';
 /**
  * Call it before the first load.
  *
- * @param isReplica - Whether the server starts as one.
+ * @param willFollow - Whether the server is about to become a replica, although its settings do not say so.
  * @throws {StartRefused | LoadFailure}
  */
-export function checkDataFiles(server: Server, isReplica: boolean): void {
+export function checkDataFiles(server: Server, willFollow = false): void {
   if (persists(server.context.config.values)) checkSavable(server);
-  claimDataFiles(server, isReplica);
-  checkNewestIsLoaded(server, isReplica);
+  claimDataFiles(server, willFollow);
+  checkNewestIsLoaded(server, startsAsReplica(server, willFollow));
 }
 
+/** A node of a cluster may be promoted at any time, so it treats its files as a primary does. */
+const startsAsReplica = ({ cluster, context }: Server, willFollow: boolean): boolean =>
+  cluster === null && (context.isReplica || willFollow);
+
 /** The part of `checkDataFiles` that a restart repeats. @throws {StartRefused | LoadFailure} */
-export function claimDataFiles({ aof, context, rdbSave }: Server, isReplica: boolean): void {
+export function claimDataFiles(server: Server, willFollow = false): void {
+  const { aof, context, rdbSave } = server;
+  const isReplica = startsAsReplica(server, willFollow);
   const { appendonly, save } = context.config.values;
   const { claim, path } = rdbSave.ownership;
   try {

@@ -1,4 +1,5 @@
 /** The pending timers of the clock `skip`, as a binary heap. Those of one time keep the order in which they were set. */
+import { type HeapOrder, removeAt, rise } from '../../runtime/binary-heap.js';
 
 /** Node's object. */
 export interface NodeTimer extends NodeJS.Timeout {
@@ -23,6 +24,7 @@ export interface Pending {
 const isLive = ({ timer }: Pending): boolean => timer?._destroyed === false;
 const isAwaited = (one: Pending): boolean => isLive(one) && one.timer?.hasRef() === true;
 export const inOrder = (a: Pending, b: Pending): number => a.atMs - b.atMs || a.order - b.order;
+const BY_TIME: HeapOrder<Pending> = { precedes: (item, other) => inOrder(item, other) < 0 };
 
 export class TimerQueue {
   private heap: Pending[] = [];
@@ -60,11 +62,7 @@ export class TimerQueue {
       this.heap = this.heap.filter(isLive).sort(inOrder);
       this.maxSize = 2 * this.heap.length + 100;
     }
-    const { heap } = this;
-    let at = heap.length;
-    for (; at > 0 && inOrder(pending, heap[(at - 1) >> 1] as Pending) < 0; at = (at - 1) >> 1)
-      heap[at] = heap[(at - 1) >> 1] as Pending;
-    heap[at] = pending;
+    rise(this.heap, pending, this.heap.length, BY_TIME);
   }
 
   /** Where a jump ends that reaches all timers due by `limitMs`. */
@@ -86,20 +84,9 @@ export class TimerQueue {
   }
 
   private take(): Pending {
-    const { heap } = this;
-    const [first, last] = [heap[0], heap.pop()] as [Pending, Pending];
+    const first = this.heap[0] as Pending;
     if (first === this.lastAwaited) this.lastAwaited = undefined;
-    let at = 0;
-    for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
-      if (
-        child + 1 < heap.length &&
-        inOrder(heap[child + 1] as Pending, heap[child] as Pending) < 0
-      )
-        child++;
-      if (inOrder(last, heap[child] as Pending) < 0) break;
-      heap[at] = heap[child] as Pending;
-    }
-    if (heap.length > 0) heap[at] = last;
+    removeAt(this.heap, 0, BY_TIME);
     return first;
   }
 }
