@@ -80,7 +80,11 @@ export function planServers(
   for (const { address } of valid([...agreed, ...disputed, ...overridden], true))
     table.putRest(address, main ?? 0);
 
-  const byName = Map.groupBy([...agreed, ...disputed], ({ name }) => name);
+  // `REDIS_PORT` alone stands for a `REDIS_HOST` that nobody has written, which makes a poor first name.
+  const inOrder = [...agreed, ...disputed].sort(
+    (a, b) => Number(a.hasNoHost ?? 0) - Number(b.hasNoHost ?? 0),
+  );
+  const byName = Map.groupBy(inOrder, ({ name }) => name);
   const ids = new Set([...file.servers.keys(), ...table.rows.map(({ server }) => server)]);
   return [...ids].map((id) => {
     const described = describedAs(id, file);

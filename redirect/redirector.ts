@@ -360,7 +360,7 @@ class Redirector implements Outside, NativeRouter {
       variables,
       added: routes?.run && pickVariables(routes.added ?? {}, isUsualVariable),
       testWorker,
-      report: routes?.report && { worker: this.tests?.worker },
+      report: routes?.report && { ...routes.report, worker: this.tests?.worker },
       ips: replaced.length === 0 ? routes?.ips : undefined,
       isolation: routes?.isolation && isolationOf(entry, process.env),
       listening: routes?.listening?.filter((key) => !replaced.includes(key)),

@@ -72,7 +72,9 @@ export interface Routes {
   /** If the ports lead to the server of a test: the `workerId` of its process. */
   readonly testWorker?: string | undefined;
   /** Set if `exec` wants to hear of failed tests. `worker` is the ancestor whose reports get the commands of this process. */
-  readonly report?: { readonly worker?: string | undefined } | undefined;
+  readonly report?:
+    | { readonly directory: string; readonly worker?: string | undefined }
+    | undefined;
   readonly variables: FileVariables;
   /** The variables that the parent has added. A Node process does not need them, and removes them. */
   readonly added?: NodeJS.ProcessEnv | undefined;

@@ -8,6 +8,7 @@ import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import type { CountedRejection } from '../protocol/refusals/rejection.js';
 import { isThere } from '../runtime/probes.js';
 import { realPath } from './address.js';
+import type { TestMark } from './followed-tests.js';
 
 /** A test's spies must not see these calls. */
 const { readFileSync, rmSync, writeFileSync } = fs;
@@ -22,6 +23,7 @@ export type RunEvent =
   | { readonly kind: 'server-started' | 'skips' | 'test-failed' | 'vitest-listens' }
   | { readonly kind: 'vitest-connected'; readonly localPort: number | undefined }
   | { readonly kind: 'worker-connected'; readonly address: string; readonly worker: string }
+  | { readonly kind: 'mark'; readonly worker: string; readonly mark: TestMark }
   | { readonly kind: 'report-written'; readonly path: string }
   | { readonly kind: 'warning'; readonly text: string }
   | ({ readonly kind: 'rejected' } & CountedRejection)
@@ -66,13 +68,17 @@ export function appendEvent(run: string | undefined, event: RunEvent): void {
   }
 }
 
-export function readEvents(run: string): RunEvent[] {
-  const lines = textOf(join(run, EVENTS_FILE)).split('\n');
+/** @param cursor - Lets the next call skip the events that this one has returned. */
+export function readEvents(run: string, cursor = { offset: 0 }): RunEvent[] {
+  const text = textOf(join(run, EVENTS_FILE));
+  const lines = text.slice(cursor.offset).split('\n');
+  cursor.offset = text.lastIndexOf('\n') + 1;
+  lines.pop();
   return lines.flatMap((line) => {
     try {
       return JSON.parse(line);
     } catch {
-      return []; // The last line is empty or incomplete.
+      return []; // The disk was full.
     }
   });
 }

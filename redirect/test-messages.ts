@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { blockThread } from '../runtime/event-loop.js';
 import { renameFile } from '../runtime/rename.js';
 import { elapsedNow, machineOffsetMs } from '../runtime/true-timers.js';
-import type { FailedTest, TestReporter } from './followed-tests.js';
+import type { Attempted, FailedTest, TestReporter } from './followed-tests.js';
 import type { Routes } from './routes.js';
 
 /** A test may replace these. */
@@ -52,9 +52,9 @@ export class ExecReporter implements TestReporter {
     return true;
   }
 
-  capture(id: string, sinceMs: number, env: NodeJS.ProcessEnv): void {
+  capture({ id, startMs }: Attempted, env: NodeJS.ProcessEnv): void {
     const [offsetMs, port] = [machineOffsetMs(), this.routes()?.ports[0]?.to];
-    const times = { startMs: sinceMs + offsetMs, failedMs: elapsedNow() + offsetMs };
+    const times = { startMs: startMs + offsetMs, failedMs: elapsedNow() + offsetMs };
     const path = this.send({ kind: 'capture', id, ...times, env, worker: this.worker, port });
     const endMs = elapsedNow() + MAX_WAIT_MS;
     while (existsSync(path)) {

@@ -42,6 +42,8 @@ export interface Clock extends Api.Clock {
   readonly skippedMs?: number;
   /** The same, including what CLOCK RESET has undone. */
   readonly everSkippedMs?: number;
+  /** How far `elapsedMs` has jumped when a test removed fake timers that were in the past. */
+  readonly returnedMs?: number;
   /** A manual clock stops at each of their dates. */
   readonly deadlines?: Set<Deadlines> | undefined;
   /** A manual clock tells them by how many ms a test is about to move it. */

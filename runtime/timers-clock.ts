@@ -44,6 +44,7 @@ export interface BaseClock extends Clock {
 export class TimersClock implements Clock {
   readonly expiresOnTime = true;
   steadyMs = 0;
+  returnedMs = 0;
   private globals: TimerGlobals;
   private readonly real = new SystemClock({ keepsAlive: false });
   private readonly system: BaseClock;
@@ -207,9 +208,11 @@ export class TimersClock implements Clock {
     this.fakeDateMs = fakeMs;
     if ((fakeMs === null) !== (beforeMs === null)) {
       const systemMs = system.refresh();
-      const jumpMs = (fakeMs ?? system.now()) - (beforeMs ?? this.nowMs);
+      const dateJumpMs = (fakeMs ?? system.now()) - (beforeMs ?? this.nowMs);
+      const jumpMs = Math.min(Math.max(0, dateJumpMs), MAX_JUMP_MS);
+      if (fakeMs === null) this.returnedMs += jumpMs;
       // In whole milliseconds like the fake date. With a fraction, a timer could be due 1 ms after its fake timer runs.
-      this.passedMs = Math.ceil(this.passedMs + Math.min(Math.max(0, jumpMs), MAX_JUMP_MS));
+      this.passedMs = Math.ceil(this.passedMs + jumpMs);
       this.offsetMs = this.passedMs - (fakeMs ?? systemMs);
     }
     return fakeMs === null ? null : fakeMs - this.aheadMs;

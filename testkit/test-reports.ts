@@ -20,13 +20,13 @@ export const reporter: TestReporter = {
   servesTest: (startMs) =>
     addressGuard.activePreset !== null ||
     serversInUse.reported().some((nodes) => hasEventsSince(nodes, startMs)),
-  capture(id, startMs, env) {
-    const failedMs = elapsedNow();
+  capture({ id, marks, startMs }, env) {
+    const test = { id, startMs, failedMs: elapsedNow(), worker: '', marksOf: () => marks };
     // That a test has never connected may be the cause of its failure.
     if (addressGuard.activePreset !== null && serversInUse.reported().length === 0)
       serversInUse.defaultServer();
     const servers = serversInUse.reported();
-    if (servers.length > 0) reports.capture(id, servers, { startMs, failedMs }, env);
+    if (servers.length > 0) reports.capture(servers, test, env);
   },
   finish(id, failure) {
     reports.finish(id, failure, elapsedNow());

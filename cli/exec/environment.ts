@@ -1,7 +1,7 @@
 /** The environment of the command of `valkey-ts exec`: the variables, the routes, the preload and the `node` wrapper. */
 
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Deployment } from '../../in-process/deployment.js';
 import { reportFolder } from '../../in-process/report/failures.js';
 import { derivedAddresses } from '../../project/file-variables.js';
@@ -167,7 +167,7 @@ export function routesOf(
       restrictions: Object.fromEntries(restrictions.map((name) => [name, args.config.text(name)])),
     },
     isolation: args.isolates ? 'possible' : undefined,
-    report: reportFolder() === '' ? undefined : {},
+    report: reportFolder() === '' ? undefined : { directory: resolve(reportFolder()) },
     variables: { values: {}, disputed: [] },
   };
 }

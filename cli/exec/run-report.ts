@@ -2,10 +2,13 @@
 import { basename } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ValkeyServer } from '../../in-process/index.js';
+import { reportFolder } from '../../in-process/report/failures.js';
 import { Recording, type Reported } from '../../in-process/report/recording.js';
 import { ReportFile, type ReportRun } from '../../in-process/report/report-files.js';
 import { TestReports } from '../../in-process/report/test-reports.js';
+import { addMark, shifted, type TestMark } from '../../redirect/followed-tests.js';
 import { appendEvent, readEvents } from '../../redirect/run-directory.js';
+import { EarlierReports } from '../../redirect/stale-reports.js';
 import {
   TESTS_POLL_MS,
   type TestMessage,
@@ -14,6 +17,7 @@ import {
 } from '../../redirect/test-messages.js';
 import { SystemClock } from '../../runtime/clock.js';
 import { nextIteration } from '../../runtime/event-loop.js';
+import { orElse } from '../../runtime/probes.js';
 import { machineOffsetMs } from '../../runtime/true-timers.js';
 import type { RunningServer } from './running-server.js';
 
@@ -29,6 +33,10 @@ export class RunReport {
   /** The servers of each worker that is not in `recording` yet, by its number. */
   private readonly workers = new Map<number, readonly ValkeyServer[]>();
   private hadWorkers = false;
+  /** The worker of each connection, and the marks of each worker, as far as the events have been read. */
+  private readonly owners = new Map<string, string>();
+  private readonly marks = new Map<string, TestMark[]>();
+  private readonly cursor = { offset: 0 };
 
   constructor(running: readonly RunningServer[], run: string, tell: (text: string) => void) {
     this.running = running;
@@ -51,7 +59,9 @@ export class RunReport {
   }
 
   /** Call it when the command has ended. */
-  finishTests(): void {
+  finishTests(program: string | undefined): void {
+    if (program)
+      orElse(undefined, () => new EarlierReports(reportFolder()).retire(titleOf(program)));
     this.answer(waitingMessages(this.run));
     this.tests.flush();
   }
@@ -86,16 +96,23 @@ export class RunReport {
     const servers =
       copies?.map((copy) => [copy.reported('')]) ??
       this.running.map(({ deployment }) => deployment.reported());
-    const owners = this.ownersOfConnections();
-    const isOthers = (peer: string): boolean => (owners.get(peer) ?? worker) !== worker;
     const offsetMs = machineOffsetMs();
-    const window = { isOthers, startMs: startMs - offsetMs, failedMs: failedMs - offsetMs };
-    this.tests.capture(id, servers, window, env);
+    const marksOf = (one: string): TestMark[] => this.marks.get(one) ?? [];
+    const workerOf = (peer: string) => this.owners.get(peer);
+    const times = { startMs: startMs - offsetMs, failedMs: failedMs - offsetMs };
+    const refresh = (): void => this.readMarks();
+    refresh();
+    this.tests.capture(servers, { id, worker, workerOf, marksOf, refresh, ...times }, env);
   }
 
-  private ownersOfConnections(): Map<string, string> {
-    const events = readEvents(this.run).filter((one) => one.kind === 'worker-connected');
-    return new Map(events.map(({ address, worker }) => [address, worker]));
+  private readMarks(): void {
+    const offsetMs = machineOffsetMs();
+    for (const event of readEvents(this.run, this.cursor)) {
+      if (event.kind === 'worker-connected') this.owners.set(event.address, event.worker);
+      if (event.kind !== 'mark') continue;
+      const { mark, worker } = event;
+      addMark(this.marks.getOrInsert(worker, []), shifted(mark, -offsetMs));
+    }
   }
 
   beginWorker(number: number, copies: readonly ValkeyServer[]): void {
@@ -124,7 +141,7 @@ export class RunReport {
     for (const number of this.workers.keys()) this.endWorker(number);
     for (const [i, { deployment }] of this.running.entries())
       this.add(this.hadWorkers ? 'shared' : '', i, () => deployment.reported());
-    const failed = { title: `exec ${basename(program)}`, error: failure };
+    const failed = { title: titleOf(program), error: failure };
     for (const _ of new ReportFile({ ...this.owner, written: () => {} }, failed).write(recording));
     if (recording.droppedEvents > 0)
       this.tell(`earlier events that were dropped from the report: ${recording.droppedEvents}`);
@@ -142,6 +159,8 @@ export class RunReport {
     }
   }
 }
+
+const titleOf = (program: string): string => `exec ${basename(program)}`;
 
 function record(server: ValkeyServer): void {
   const recorder = server.startRecorder();

@@ -137,9 +137,9 @@ export class RunServers {
     await interrupts.waitForClients(() => hints.hasClients, tell);
     // The last messages are worth waiting for, as nobody needs the servers anymore.
     this.stopBuffering();
-    this.report?.finishTests();
-    const events = readEvents(this.run);
     const command = hasStarted ? args.command : null;
+    this.report?.finishTests(command?.[0]);
+    const events = readEvents(this.run);
     if (command !== null) hints.finish(events, routes, code);
     if (this.workerCount?.() === 0) tell(NO_WORKERS);
     const summary = this.summary.finish(events);

@@ -2,11 +2,11 @@
  * Notices an RDB file that someone has copied among the data of `up`. A server loads its AOF, and would ignore that file.
  * The record of `up` has a stamp for each file that the servers have read or written.
  */
+import { hash } from 'node:crypto';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { headOf } from '../../persistence/rdb-head.js';
-import { SystemDisk } from '../../persistence/system-disk.js';
 import { lastUp } from '../../project/development.js';
-import { isThere, orElse } from '../../runtime/probes.js';
+import { isThere } from '../../runtime/probes.js';
 import type { ExecArguments } from '../exec/arguments.js';
 import { placeData } from '../exec/data-places.js';
 import type { RunPlan } from '../exec/run-plan.js';
@@ -17,11 +17,16 @@ import { shown } from './data.js';
 const pathIn = ({ plan: { config } }: ExecSetup, name: 'appenddirname' | 'dbfilename'): string =>
   join(config.path('dir'), config.path(name));
 
-/** It survives a copy of the whole directory. Empty if the file is missing. */
+/** The start of a file has the time of its save, and survives a copy of the whole directory. Empty if the file is missing. */
 function stampOf(path: string): string {
-  const disk = new SystemDisk();
-  const size = disk.stat(path)?.size;
-  return size === undefined ? '' : `${size} ${orElse(0, () => headOf(disk, path)?.savedAtSeconds)}`;
+  if (!isThere(path)) return '';
+  const [file, head] = [openSync(path, 'r'), Buffer.alloc(4096)];
+  try {
+    readSync(file, head);
+    return `${fstatSync(file).size} ${hash('sha256', head).slice(0, 16)}`;
+  } finally {
+    closeSync(file);
+  }
 }
 
 /** @throws {Error} When a server would start without reading such a file, or the record cannot tell whose some data is. */

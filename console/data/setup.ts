@@ -12,7 +12,7 @@ interface Served {
 }
 
 export interface Report {
-  /** The process of its run, and a hash of the machine's name. Only a report in `VALKEY_TS_REPORT` has it. */
+  /** The process of its run, and hashes of the machine's name and the test's file. Only a report in `VALKEY_TS_REPORT` has it. */
   readonly writer?: string;
   /** By the real clock, in ms since 1970. */
   readonly writtenMs: number;
@@ -25,17 +25,14 @@ export interface Report {
   readonly events: readonly ReportEvent[] | null;
   /** Older events that were not kept. */
   readonly droppedEvents: number;
-  /** By the server's clock, in ms since 1970. */
-  readonly startMs: number;
+  /** All times count from the start of the test, or else of the timeline, by the server's clock. */
   readonly endMs: number;
   /** Whether time passed only when the test moved the clock. */
   readonly isClockManual: boolean;
   /** Whether it covers one test, whose start and failure are known. */
   readonly isOfTest: boolean;
-  /** The last read of each key, the latest first. */
-  readonly reads: readonly KeyRead[];
-  /** Some of the keys that were written during the timeline. */
-  readonly written: readonly KeyName[];
+  /** The keys that were read, the last read first. */
+  readonly histories: readonly KeyHistory[];
   readonly keys: readonly RecordedKey[];
   /** Keys for which there was no room or time. */
   readonly droppedKeys: number;
@@ -69,34 +66,37 @@ export interface Deed extends Pick<CommandEvent, 'client' | 'words' | 'cutBytes'
   readonly within: '' | 'script' | 'transaction';
 }
 
-/** A command has used a key without simply overwriting it. This is the state of the key just before. */
-export interface KeyRead extends KeyName, Pick<KeyFacts, 'type' | 'ttlMs'> {
-  readonly deed: Deed;
+export interface KeyState extends Pick<KeyFacts, 'type' | 'ttlMs'> {
+  /** Of a short string. */
+  readonly value?: string;
   /** For a missing key, the databases that had one of that name. */
-  readonly otherDbs: readonly number[];
-  /** Whether no command has written it since the recording began. */
-  readonly isUnwritten: boolean;
-  /** What has led to that state, in order. It includes the last write, if that is known. */
-  readonly earlier: readonly KeyStep[];
-  /** The next write, and the first one after the failure. */
-  readonly later: readonly KeyStep[];
+  readonly otherDbs?: readonly number[];
+}
+
+export interface KeyHistory extends KeyName {
+  /** By the last read. */
+  readonly found: KeyState;
+  readonly steps: readonly KeyStep[];
+  /** For a missing key, other keys of its database. */
+  readonly similar: readonly string[];
 }
 
 export interface KeyStep {
   /** The last three concern its whole database. `evicted` includes the keys of a slot that has moved. */
   readonly kind:
-    | ('written' | 'retimed' | 'deleted' | 'expired' | 'fieldsExpired' | 'evicted')
+    | ('read' | 'written' | 'seeded' | 'expired' | 'fieldsExpired' | 'evicted')
     | ('emptied' | 'swapped' | 'restarted');
   /** Null if no client's command has done it. */
   readonly deed: Deed | null;
-  /** From the read, by the server's clock. */
-  readonly offsetMs: number;
-  /** The TTL that it has set; -1 if it has removed one. */
-  readonly ttlMs?: number;
-  readonly isBeforeTest?: true;
-  /** In real time. */
-  readonly afterFailureMs?: number;
-  readonly isAfterTest?: true;
+  /** Text, such as `a hook`. */
+  readonly author: string;
+  readonly atMs: number;
+  /** Whether it came after the first error of the test. */
+  readonly isLate: boolean;
+  readonly found?: KeyState | undefined;
+  readonly left?: KeyState | undefined;
+  /** The number of steps that were dropped just before this one. */
+  readonly gap?: number;
 }
 
 interface Moment extends Origin {
@@ -124,8 +124,6 @@ export interface CommandEvent extends Moment {
   readonly fault: string;
   /** Whether it has changed data, or is a write that a transaction has queued. */
   readonly hasWritten: boolean;
-  /** One of its keys did not exist, and it has changed nothing. */
-  readonly hasMissed?: true;
   /** The request was blocked or held back. If it has got a reply, that is a later event, with `waitedMs`. */
   readonly isWaiting?: true;
   readonly waitedMs?: number;

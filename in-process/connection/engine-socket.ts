@@ -7,6 +7,7 @@
 import { EventEmitter } from 'node:events';
 import { LOOPBACK_ADDRESS } from '../../protocol/connection.js';
 import type { Address } from '../../redirect/address.js';
+import { addressGuard } from '../../redirect/address-guard.js';
 import { nextIteration } from '../../runtime/event-loop.js';
 import { EngineConnection, noEffect, type ReplyConsumer } from './engine-connection.js';
 import { IdleTimer } from './idle-timer.js';
@@ -70,6 +71,7 @@ export class EngineSocket extends EventEmitter implements ReplyConsumer {
   write(request: string | Uint8Array): boolean {
     if (!this.writable) return false;
     const { connection } = this;
+    addressGuard.outside?.tests?.sends(request);
     const bytes = typeof request === 'string' ? Buffer.from(request) : request;
     if (connection === null) this.early.push(bytes);
     else if (!connection.isReady) connection.write(bytes);

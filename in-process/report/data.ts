@@ -15,6 +15,8 @@ import { NEVER } from '../../datatypes/store/entry.js';
 import { byteString, latin1, toLatin1 } from '../../protocol/bytes/bytes.js';
 import { ReplyError } from '../../protocol/reply-decoder.js';
 import { elapsedNow } from '../../runtime/true-timers.js';
+import type { Server } from '../../server/server.js';
+import { withData } from '../direct-access.js';
 import { type Peek, plainValueOf } from '../dump.js';
 import { type DumpedText, Expiring } from '../plain-values.js';
 import { MAX_PART_BYTES } from './reply-tap.js';
@@ -26,6 +28,7 @@ const MAX_VALUE_BYTES = 64 * 1024;
 export const CUT_CELL_BYTES = 132;
 /** As the console's MEMORY USAGE. */
 const SAMPLES = 100;
+const MAX_NAMES = 10_000;
 const PLAIN_TYPES = new Set(['string', 'list', 'set', 'zset', 'hash']);
 
 /** Call its methods inside `withData` and `unobserved`. */
@@ -81,6 +84,18 @@ export class DataReader {
     this.keys.push(key);
     this.room -= bytesOf(key);
   }
+}
+
+/** Some of the keys that a database has. */
+export function namesIn(engine: Server, db: number): string[] {
+  const { databases, entries } = engine.context.keyspace;
+  const names: string[] = [];
+  const add = (ref: Ref): void => void names.push(cellOf(entries.key(ref)));
+  const scan = (cursor: number): number => databases[db]?.keys.scan(cursor, 100, add) ?? 0;
+  withData(engine, () => {
+    for (let cursor = scan(0); cursor !== 0 && names.length < MAX_NAMES;) cursor = scan(cursor);
+  });
+  return names;
 }
 
 export const bytesOf = (value: object): number => JSON.stringify(value).length;

@@ -1,7 +1,7 @@
 /** The part of a recording that belongs to one test. */
+import type { TestWindow } from './authors.js';
 import { ErrorCounts } from './error-counts.js';
 import type { Recorded } from './event-log.js';
-import type { TestWindow } from './reads.js';
 import type { Observed, Reported } from './recording.js';
 
 const CHANGES_ALL_KEYS = /^(flush|swapdb)/;
@@ -20,10 +20,11 @@ export function excerptOf(nodes: readonly Reported[], window: TestWindow): Repor
   }));
 }
 
-function partOf(all: Observed, { isOthers = () => false, startMs }: TestWindow): Observed {
+function partOf(all: Observed, { startMs, worker, workerOf }: TestWindow): Observed {
   const ranked = all.events.byImportance;
   const inOrder = ranked.toSorted((a, b) => a.index - b.index);
-  const isForeign = ({ peer }: Recorded): boolean => peer !== undefined && isOthers(peer);
+  const isForeign = ({ peer }: Recorded): boolean =>
+    ((peer && workerOf?.(peer)) || worker) !== worker;
   const during = inOrder.filter(({ lastOrder }) => lastOrder >= startMs);
   const isOwn = (one: Recorded): boolean => one.event.kind !== 'note' && !isForeign(one);
   const keys = new Set(during.filter(isOwn).flatMap(keysOf));
@@ -46,12 +47,12 @@ function partOf(all: Observed, { isOthers = () => false, startMs }: TestWindow):
     countErrors(one, errors, false);
     shown.set(one, { ...(isForeign(one) ? ofAnotherWorker(one) : one), index: count++ });
   }
-  const [first] = shown.keys();
   return {
     events: { byImportance: ranked.flatMap((one) => shown.get(one) ?? []), count },
     errors,
     passwords: all.passwords,
-    startMs: first === inOrder[0] ? all.startMs : (first?.event.atMs ?? all.nowMs),
+    startOrder: startMs,
+    timescale: all.timescale,
     nowMs: all.nowMs,
     ledger: all.ledger,
   };

@@ -1,10 +1,8 @@
 /** Turns what was recorded into what the page gets: without secrets, and with the gaps marked. */
 import type {
   CommandEvent,
-  Deed,
-  KeyName,
-  KeyRead,
-  KeyStep,
+  KeyHistory,
+  KeyState,
   RecordedKey,
   ReportEvent,
 } from '../../console/data/setup.js';
@@ -17,7 +15,7 @@ import { withoutSecrets } from './secrets.js';
 
 /** The events of one node share this object. */
 export type Source = Pick<ReportEvent, 'node' | 'server'>;
-export type SourcedEvent = Recorded & { readonly source: Source };
+export type SourcedEvent = Recorded & { readonly source: Source; readonly startMs: number };
 
 type RequestText = Pick<CommandEvent, 'words' | 'cutBytes'>;
 
@@ -27,17 +25,22 @@ export function exportEvents(
   errorKeys: readonly string[],
   redactor: Redactor,
 ): Iterable<ReportEvent> {
-  const exportCalls = (log: EventLog, source: Source) => {
-    const calls = log.byImportance.map((call) => ({ ...call, source }));
+  const exportCalls = (log: EventLog, source: Source, startMs: number) => {
+    const calls = log.byImportance.map((call) => ({ ...call, source, startMs }));
     return [...exportEvents(calls, errorKeys, redactor)] as CommandEvent[];
   };
   const key = (name: string) => redactor.part(name, name.length >= MAX_PART_BYTES);
   const nextIndexes = new Map<Source, number>();
   const inOrder = events.toSorted((a, b) => a.order - b.order || a.index - b.index);
-  return inOrder.values().map(({ calls, event, index, source }): ReportEvent => {
+  return inOrder.values().map(({ calls, event, index, source, startMs }): ReportEvent => {
     const gap = index - (nextIndexes.get(source) ?? 0);
     nextIndexes.set(source, index + 1);
-    const common = { ...source, ...(gap > 0 && { gap }), keys: event.keys.map(key) };
+    const { atMs, keys, repeats } = event;
+    const common = {
+      ...{ ...source, atMs: atMs - startMs, keys: keys.map(key) },
+      ...(gap > 0 && { gap }),
+      ...(repeats && { repeats: { ...repeats, untilMs: repeats.untilMs - startMs } }),
+    };
     if (event.kind === 'note') return { ...event, ...common, text: redactor.bytes(event.text) };
     const client = redactor.bytes(event.client);
     if (event.kind === 'message')
@@ -52,7 +55,7 @@ export function exportEvents(
       ...(errorKey !== null && {
         error: errorKeys.indexOf(errorKeys.includes(errorKey) ? errorKey : ''),
       }),
-      ...(calls && { calls: exportCalls(calls, source) }),
+      ...(calls && { calls: exportCalls(calls, source, startMs) }),
     };
   });
 }
@@ -76,23 +79,22 @@ function exportReply(
   };
 }
 
-export function exportName<Key extends KeyName>(key: Key, redactor: Redactor): Key {
-  return { ...key, name: redactor.bytes(key.name) };
-}
-
-export function exportRead(read: KeyRead, redactor: Redactor): KeyRead {
-  const deedOf = (deed: Deed): Deed => ({
-    ...deed,
-    ...exportRequest(deed, redactor),
-    client: redactor.bytes(deed.client),
-  });
-  const stepOf = (step: KeyStep): KeyStep => ({ ...step, deed: step.deed && deedOf(step.deed) });
-  const { deed, earlier, later } = read;
+export function exportHistory(history: KeyHistory, redactor: Redactor): KeyHistory {
+  const { bytes } = redactor;
+  const stateOf = (state: KeyState): KeyState =>
+    state.value === undefined ? state : { ...state, value: bytes(state.value) };
   return {
-    ...exportName(read, redactor),
-    deed: deedOf(deed),
-    earlier: earlier.map(stepOf),
-    later: later.map(stepOf),
+    ...history,
+    name: bytes(history.name),
+    found: stateOf(history.found),
+    similar: history.similar.map(bytes),
+    steps: history.steps.map(({ author, deed, found, left, ...step }) => ({
+      ...step,
+      author: redactor.title(author, false),
+      deed: deed && { ...deed, ...exportRequest(deed, redactor), client: bytes(deed.client) },
+      found: found && stateOf(found),
+      left: left && stateOf(left),
+    })),
   };
 }
 

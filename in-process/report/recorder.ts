@@ -6,7 +6,7 @@ import type { KeyspaceObserver } from '../../datatypes/keyspace/observer.js';
 import { passwordsIn } from '../../protocol/passwords.js';
 import type { Refusal } from '../../protocol/refusals/refusal.js';
 import { Request } from '../../protocol/request.js';
-import { SystemClock } from '../../runtime/clock.js';
+import { elapsedNow } from '../../runtime/true-timers.js';
 import { type Client, INTERNAL_CLIENT_ID } from '../../server/clients/state/client.js';
 import type { Tracer } from '../../server/clients/tracer.js';
 import { findKeys } from '../../server/command-table/keys.js';
@@ -30,6 +30,7 @@ import { secretsOfRequest } from './known-secrets.js';
 import { Repeats } from './repeats.js';
 import { ReplyTap } from './reply-tap.js';
 import { REDACTED } from './secrets.js';
+import { type Moment, Timescale } from './timescale.js';
 
 /** The name of `server.call` in a report. */
 export const TEST_CLIENT = 'test';
@@ -47,13 +48,10 @@ export class Recorder implements Tracer {
   errors = new ErrorCounts();
   /** Those that requests have contained, also before a reset. */
   readonly passwords = new Set<string>();
-  readonly ledger = new KeyLedger(() => ({
-    order: this.realTime.elapsedMs(),
-    atMs: this.server.context.clock.now(),
-  }));
-  startMs = 0;
-  /** Of the command that has run last. */
-  private hasMissed = false;
+  readonly timescale = new Timescale();
+  readonly ledger = new KeyLedger(() => this.now);
+  /** The `order` of the last reset. */
+  startOrder = 0;
   private log = new EventLog();
   private repeats = new Repeats();
   /** The offsets at which the replies of the events that are not folded yet end. */
@@ -62,7 +60,6 @@ export class Recorder implements Tracer {
   private dirty = { command: 0, call: 0 };
   private server: Server;
   private readonly keysOf: FindKeys;
-  private readonly realTime = new SystemClock({ keepsAlive: false });
   private readonly taps = new WeakMap<Client, ReplyTap>();
   private latestOf = new WeakMap<Client, Command>();
   /** The row at which a client began to wait, and the event that gets its reply. A reset does not end a wait. */
@@ -98,12 +95,15 @@ export class Recorder implements Tracer {
     this.repeats = new Repeats();
     this.errors = new ErrorCounts();
     this.latestOf = new WeakMap();
-    this.startMs = this.nowMs;
-    this.ledger.startOrder = this.realTime.elapsedMs();
+    this.startOrder = this.now.order;
+  }
+
+  private get now(): Moment {
+    return this.timescale.read(this.server.context.clock);
   }
 
   get nowMs(): number {
-    return Math.floor(this.server.context.clock.nowMicros() / 1000);
+    return this.now.atMs;
   }
 
   private readonly clockMoves = (clockMs: number): void => {
@@ -114,7 +114,7 @@ export class Recorder implements Tracer {
 
   private add<Event extends RecordedEvent>(event: Event, client?: Client): Recorded<Event> {
     if (this.log.unfolded >= MAX_UNFOLDED && this.server.clients.executing === null) this.fold();
-    return this.log.add(event, this.realTime.elapsedMs(), client?.transport?.remoteAddress);
+    return this.log.add(event, elapsedNow(), client?.transport?.remoteAddress);
   }
 
   private fold(): void {
@@ -218,11 +218,7 @@ export class Recorder implements Tracer {
   }
 
   performed(client: Client): void {
-    const row = this.latestOf.get(client.origin);
-    this.hasMissed = this.ledger.end(row !== undefined);
-    if (row === undefined || this.ledger.frames.length > 0 || client.origin !== client) return;
-    if (this.hasMissed && client.waiting === null && !this.waits.has(client))
-      row.event.hasMissed = true;
+    this.ledger.end(this.latestOf.has(client.origin));
   }
 
   /** Null for what the server does by itself, such as loading data. */
@@ -313,8 +309,6 @@ export class Recorder implements Tracer {
     const { dirty } = this.server.context.effects;
     event.hasWritten = origin === 'script' && dirty !== this.dirty.call;
     this.dirty.call = dirty;
-    if (origin === 'script' && this.hasMissed) event.hasMissed = true;
-    this.hasMissed = false;
     const call = this.log.addCall(caller, Object.assign(event, shortenedReply(reply)));
     if (event.reply.startsWith('-')) this.countError(caller, call, event.reply);
   }

@@ -7,22 +7,23 @@ import type { StartupPlan } from '../../server/startup/plan.js';
 import { unobserved, withData } from '../direct-access.js';
 import type { Peek } from '../dump.js';
 import type { InternalClient } from '../internal-client.js';
-import { bytesOf, DataReader, MAX_DATA_BYTES } from './data.js';
+import type { TestWindow } from './authors.js';
+import { bytesOf, DataReader, MAX_DATA_BYTES, namesIn } from './data.js';
 import { ErrorCounts, MAX_COMMAND_BYTES, MAX_TEXT_BYTES } from './error-counts.js';
 import { type EventLog, MAX_EVENTS, type Recorded, sizeOf } from './event-log.js';
 import {
   exportEvents,
+  exportHistory,
   exportKey,
-  exportName,
-  exportRead,
   type Source,
   type SourcedEvent,
 } from './export.js';
+import { Histories } from './histories.js';
 import type { KeyLedger } from './key-ledger.js';
 import { secretsOfServer } from './known-secrets.js';
-import { Reads, type TestWindow } from './reads.js';
 import { MAX_PASSWORDS, TEST_CLIENT } from './recorder.js';
 import type { Redactor } from './redactor.js';
+import type { Timescale } from './timescale.js';
 
 /** What a `Recorder` has seen, or a part of that. */
 export interface Observed {
@@ -30,7 +31,8 @@ export interface Observed {
   readonly events: Pick<EventLog, 'byImportance' | 'count'>;
   readonly errors: Pick<ErrorCounts, 'groups'>;
   readonly passwords: ReadonlySet<string>;
-  readonly startMs: number;
+  readonly startOrder: number;
+  readonly timescale: Timescale;
   readonly nowMs: number;
   readonly ledger: KeyLedger;
 }
@@ -50,7 +52,7 @@ export interface Reported {
 export class Recording {
   /** The passwords of the servers, and those that clients have sent. */
   readonly passwords = new Set<string>();
-  readonly reads: Reads;
+  readonly histories: Histories;
   private readonly isOfTest: boolean;
   private readonly hasData: boolean;
   private readonly events = new FairShare<SourcedEvent>(MAX_EVENTS, sizeOf);
@@ -60,13 +62,13 @@ export class Recording {
   private keyCount: number;
   private hasRecorder = false;
   /** Of the server that was added last. */
-  private times = { startMs: 0, endMs: 0, isClockManual: false };
+  private times = { endMs: 0, isClockManual: false };
 
-  /** @param earlier - Of the same test. Its data and reads are kept, because a cleanup may have followed. */
+  /** @param earlier - Of the same test. Its data is kept, because a cleanup may have followed. */
   constructor(test?: TestWindow, earlier?: Recording) {
     this.isOfTest = test !== undefined;
     this.hasData = earlier !== undefined;
-    this.reads = earlier?.reads ?? new Reads(test);
+    this.histories = new Histories(test);
     this.keys = earlier?.keys ?? new FairShare<RecordedKey>(MAX_DATA_BYTES, bytesOf);
     this.keyCount = earlier?.keyCount ?? 0;
   }
@@ -80,24 +82,25 @@ export class Recording {
     const origin = server === '' ? {} : { server };
     for (const { engine, plan } of nodes)
       for (const secret of secretsOfServer(engine.context.config, plan)) this.passwords.add(secret);
+    const order = Math.min(...recorders.map(({ startOrder }) => startOrder));
+    const startMs = Math.min(...recorders.map((one) => one.timescale.at(one.startOrder)));
     const events = nodes.map(({ node, recorder }) => {
       const source = { ...origin, node: `${server} ${node}`.trim() };
       // The nodes share their clock.
       const isHidden = ({ event }: Recorded) =>
         node !== '' && (isRouting(event) || ('clockMs' in event && recorder !== recorders[0]));
-      return recorder === null ? [] : this.addEvents(recorder, source, isHidden);
+      return recorder === null ? [] : this.addEvents(recorder, { source, startMs }, isHidden);
     });
     this.hasRecorder ||= recorders.length > 0;
     this.times = {
-      startMs: recorders[0]?.startMs ?? 0,
-      endMs: recorders[0]?.nowMs ?? 0,
+      endMs: recorders[0] ? recorders[0].nowMs - startMs : 0,
       isClockManual: nodes[0]?.engine.context.clock.isMovedByHand === true,
     };
-    if (this.hasData) return;
-    this.reads.add(
-      origin,
-      recorders.map(({ ledger }) => ledger),
+    const ledgers = recorders.map(({ ledger }) => ledger);
+    this.histories.add({ server: origin.server, ledgers, start: { order, atMs: startMs } }, (db) =>
+      nodes.flatMap(({ client, engine }) => (client ? namesIn(engine, db) : [])),
     );
+    if (this.hasData) return;
     const ranked = events.flatMap((list) => [...list.entries()]).sort(([a], [b]) => a - b);
     const { keys, total } = dataOf(
       nodes,
@@ -111,13 +114,13 @@ export class Recording {
   /** @returns The events, the most useful first. */
   private addEvents(
     recorder: Observed,
-    source: Source,
+    place: { source: Source; startMs: number },
     isHidden: (one: Recorded) => boolean,
   ): SourcedEvent[] {
     for (const [key, group] of recorder.errors.groups) this.errors.add(key, group);
     for (const password of recorder.passwords)
       if (this.passwords.size < MAX_PASSWORDS) this.passwords.add(password);
-    const all = recorder.events.byImportance.map((one) => ({ ...one, source }));
+    const all = recorder.events.byImportance.map((one) => ({ ...one, ...place }));
     let hidden = 0;
     for (const one of all.toSorted((a, b) => a.index - b.index)) {
       one.index -= hidden;
@@ -138,16 +141,11 @@ export class Recording {
     const { groups } = this.errors;
     const keys = yield* stepwise(this.keys.items.values().map((key) => exportKey(key, redactor)));
     const events = yield* stepwise(exportEvents(this.events.items, [...groups.keys()], redactor));
-    const { all, written } = this.reads;
-    const hasMiss = all.some(({ type }) => type === 'none');
     return {
       ...this.times,
       isOfTest: this.isOfTest,
       events: this.hasRecorder ? events : null,
-      reads: yield* stepwise(all.values().map((read) => exportRead(read, redactor))),
-      written: yield* stepwise(
-        (hasMiss ? written : []).values().map((key) => exportName(key, redactor)),
-      ),
+      histories: yield* stepwise(this.histories.all().map((one) => exportHistory(one, redactor))),
       errors: [...groups.values()].map((group) => ({
         ...group,
         command: redactor.part(group.command, group.command.length === MAX_COMMAND_BYTES),

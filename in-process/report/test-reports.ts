@@ -3,8 +3,8 @@ import { LRUCache } from 'lru-cache';
 import type { FailedTest } from '../../redirect/followed-tests.js';
 import { nextIteration } from '../../runtime/event-loop.js';
 import { elapsedNow } from '../../runtime/true-timers.js';
+import type { TestWindow } from './authors.js';
 import { excerptOf, hasEventsSince } from './excerpt.js';
-import type { TestWindow } from './reads.js';
 import { Recording, type Reported } from './recording.js';
 import { ReportFile, type ReportRun } from './report-files.js';
 
@@ -14,6 +14,7 @@ const MAX_WAITING = 100;
 const SLICE_MS = 2;
 
 interface Captured {
+  readonly failedMs: number;
   readonly recording: Recording;
   readonly environments: readonly NodeJS.ProcessEnv[];
 }
@@ -30,12 +31,14 @@ export class TestReports {
 
   /** @param servers - The nodes of each. The first one is shown if the test has used none. */
   capture(
-    id: string,
     servers: readonly (readonly Reported[])[],
-    window: TestWindow,
+    test: TestWindow,
     env: NodeJS.ProcessEnv,
   ): void {
-    const earlier = this.waiting.get(id);
+    const earlier = this.waiting.get(test.id);
+    const { failedMs } = earlier ?? test;
+    const window = { ...test, failedMs };
+    this.finish(test.id, null, Number.NEGATIVE_INFINITY);
     const used = servers.filter((nodes) => hasEventsSince(nodes, window.startMs));
     const recording = new Recording(window, earlier?.recording);
     for (const nodes of used.length > 0 ? used : servers.slice(0, 1))
@@ -43,15 +46,18 @@ export class TestReports {
         used.length > 1 ? `server ${servers.indexOf(nodes)}` : '',
         excerptOf(nodes, window),
       );
-    this.waiting.set(id, { recording, environments: [...(earlier?.environments ?? []), env] });
+    const environments = [...(earlier?.environments ?? []), env];
+    this.waiting.set(test.id, { failedMs, recording, environments });
   }
 
   /** The report is written beside other work, unless `flush` follows. */
   finish(id: string, failure: FailedTest | null, endedMs: number): void {
     const captured = this.waiting.get(id);
     this.waiting.delete(id);
-    if (captured === undefined || failure === null) return;
+    if (captured === undefined) return;
     const { environments, recording } = captured;
+    recording.histories.endedMs = endedMs;
+    if (failure === null) return;
     const file = new ReportFile(this.run, failure);
     let isQueued = false;
     function* steps(): Generator<void> {
@@ -62,7 +68,7 @@ export class TestReports {
       if (!isQueued) this.enqueue(steps());
       isQueued = true;
     };
-    Object.assign(recording.reads, { endedMs, onLateWrite: write });
+    recording.histories.onLateWrite = write;
     write();
   }
 

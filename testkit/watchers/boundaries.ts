@@ -61,6 +61,13 @@ export interface TestListener {
   readonly idleSinceMs: number;
   /** Also for a retry, which forgets the earlier attempt. */
   begin(test: object, startMs?: number): void;
+  /**
+   * Before a hook, and before the code of a test. Call it in the asynchronous context that will run that code.
+   *
+   * @param title - As its verdict would have it.
+   * @param test - Missing for a hook.
+   */
+  enter(title: string, test?: object): void;
   /** At each error, before any cleanup. What has not begun, such as a block, counts from `idleSinceMs`. */
   fail(test: object): void;
   /** @param verdict - Only if it has failed for good. */

@@ -1,7 +1,7 @@
 /** Describes the error of a test as its runner would print it: with the diff, the places in the project, and the causes. */
 import { isAbsolute, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { inspect } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 
 const MAX_FRAMES = 8;
 const MAX_CAUSES = 3;
@@ -49,7 +49,8 @@ export function errorText(error: unknown, place = '', depth = 0): string {
 function diffOf({ actual, diff, expected, operator, showDiff }: Thrown, message: string): string[] {
   if (typeof diff === 'string' && diff.includes('\n')) return ['', diff.trimEnd(), ''];
   const isComparison = showDiff ?? /^(deep)?(strict)?equal$|^==$/i.test(String(operator));
-  if (isComparison !== true || message.includes('\n')) return [];
+  if (isComparison !== true || message.includes('\n') || isDeepStrictEqual(actual, expected))
+    return [];
   const { AssertionError } = require('node:assert') as typeof import('node:assert');
   const made = new AssertionError({ actual, expected, operator: 'deepStrictEqual' }).message;
   return ['', made.slice(made.indexOf('\n')).trim(), ''];

@@ -24,6 +24,8 @@ interface Entry {
   readonly asyncError?: Error;
   fn?: () => unknown;
   status?: string | null;
+  /** Assigned before its function runs. */
+  seenDone?: boolean;
   /** Each is an error, or a pair of what was thrown and an `asyncError`. */
   readonly errors?: readonly unknown[];
 }
@@ -60,6 +62,11 @@ const titleOf = (entry: Entry): string =>
   pathTo(entry)
     .map(({ name }) => name)
     .join(' > ');
+
+const titleOfHook = ({ parent, type }: Hook): string => `${titleOf(parent)} ${type}`.trim();
+const matchersOf = (realm: object) =>
+  Reflect.get(realm, Symbol.for('$$jest-matchers-object'))?.state;
+export const jestFile = (realm: object): string | undefined => matchersOf(realm)?.testPath;
 
 export function watchJest(state: CircusState, realm: object, tests: TestListener): void {
   if (!('currentlyRunningTest' in state)) throw new TypeError('jest has no current test');
@@ -116,7 +123,10 @@ class CircusRun {
     };
     test.fn = () => {
       early.set(test, 0);
-      tests.safely(() => tests.begin(test));
+      tests.safely(() => {
+        tests.begin(test);
+        tests.enter(titleOf(test), test);
+      });
       const result = fn();
       Promise.resolve(result).catch(failed);
       return result;
@@ -138,6 +148,7 @@ class CircusRun {
     const isFinal = !retries.some((count) => (test.invocations ?? 0) < Number(count));
     if (!this.early.has(test)) tests.begin(test, this.setupMs);
     if (isFinal) this.running.set(test, this.early.get(test) ?? 0);
+    onSet(tests, test, 'seenDone', (isDone) => isDone || tests.enter(titleOf(test), test));
     onSet(tests, test, 'status', () => {
       this.look(true);
       // jest adds some errors only after this.
@@ -162,7 +173,7 @@ class CircusRun {
     const errors = this.unhandledErrors.slice(this.knownUnhandled).map(thrownIn);
     this.knownUnhandled += errors.length;
     if (errors.length > 0 && lastHook?.type === 'afterAll')
-      tests.end(lastHook, { title: `${titleOf(lastHook.parent)} afterAll`.trim(), errors });
+      tests.end(lastHook, { title: titleOfHook(lastHook), errors });
   }
 
   private followHooks({ hooks = [] }: Entry): void {
@@ -171,6 +182,7 @@ class CircusRun {
         if (isDone) return;
         this.look(hook.type === 'afterEach');
         this.lastHook = hook;
+        this.tests.enter(titleOfHook(hook));
       });
   }
 }
@@ -184,7 +196,7 @@ function verdictOf(test: Entry): Verdict | undefined {
 /** jest gives a test the errors of its snapshots and of `expect.assertions` only after its `afterEach` hooks. */
 function lateErrorsIn(realm: object, test: Entry): number {
   const { assertionCalls, expectedAssertionsNumber, isExpectingAssertions, suppressedErrors } =
-    Reflect.get(realm, Symbol.for('$$jest-matchers-object'))?.state ?? {};
+    matchersOf(realm) ?? {};
   if (test.concurrent) return 0;
   const isMiscounted = isExpectingAssertions
     ? assertionCalls === 0

@@ -58,9 +58,13 @@ export function watchMocha(context: MochaContext, tests: TestListener): void {
   const ofRunnables = Object.getPrototypeOf(Object.getPrototypeOf(context.test));
   if (typeof ofRunnables.run !== 'function') throw new TypeError('a hook of mocha has no run');
   new ReplacedMethod(ofRunnables, 'run', (self, [done], original) => {
-    tests.safely(() => begin(self as Runnable));
+    const runnable = self as Runnable;
+    tests.safely(() => {
+      begin(runnable);
+      tests.enter(runnable.titlePath().join(' '), runnable.type === 'test' ? runnable : undefined);
+    });
     const finished = (error: unknown): void => {
-      tests.safely(() => finish(self as Runnable, error));
+      tests.safely(() => finish(runnable, error));
       (done as (error: unknown) => void)(error);
     };
     return Reflect.apply(original, self, [finished]) ?? true;

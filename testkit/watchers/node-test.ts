@@ -34,6 +34,7 @@ interface Test {
   error: { readonly cause?: unknown; readonly failureType?: string } | null;
   startTime: bigint | null;
   postRun(...args: unknown[]): void;
+  runInAsyncScope(fn: () => unknown, ...args: unknown[]): unknown;
   runHook?(type: string, args: unknown): Promise<void>;
 }
 
@@ -79,7 +80,7 @@ export function watchNodeTests(tests: TestListener): void {
 
 /** Its constructor has not run yet. */
 function watchTest(test: Test, tests: TestListener): void {
-  const { postRun } = test;
+  const { postRun, runInAsyncScope } = test;
   let isOpen = false;
   onSet(tests, test, 'startTime', (time) => {
     // `postRun` gives a time to a test that was cancelled before it began.
@@ -93,6 +94,15 @@ function watchTest(test: Test, tests: TestListener): void {
     if (isHookOfBlock(test)) tests.fail(test.parentTest as Test);
     else if (isReported(test) && test.reportedType !== 'suite') tests.fail(test);
   });
+  test.runInAsyncScope = (fn, self, ...args) =>
+    runInAsyncScope.call(test, () => {
+      const isTest = test.parent !== null && test.reportedType !== 'suite';
+      if (isOpen)
+        tests.safely(() =>
+          tests.enter(titleOf(test.parentTest ?? test), isTest ? test : undefined),
+        );
+      return Reflect.apply(fn, self, args);
+    });
   test.postRun = (...args) => {
     if (isOpen && isReported(test)) tests.safely(() => end(test, tests));
     isOpen = false;
@@ -107,12 +117,14 @@ const isHookOfBlock = ({ hookType, parentTest }: Test): boolean =>
 const isReported = ({ hookType, parent, parentTest }: Test): boolean =>
   parent !== null || (hookType === 'after' && parentTest?.parent === null);
 
+const namesOf = ({ name, parent }: Test): string[] => (parent ? [...namesOf(parent), name] : []);
+const titleOf = (test: Test): string => namesOf(test).join(' > ') || 'after';
+
 function end(test: Test, tests: TestListener): void {
   const { error, isTodo, loc, passed } = test;
   if (error === null || passed || isTodo) return tests.end(test);
-  const names = ({ name, parent }: Test): string[] => (parent ? [...names(parent), name] : []);
   tests.end(test, {
-    title: names(test).join(' > ') || 'after',
+    title: titleOf(test),
     errors: [error.cause ?? error],
     place: loc && `${loc.file}:${loc.line}`,
   });

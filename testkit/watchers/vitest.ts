@@ -18,6 +18,8 @@ import {
 
 /** A test, a block or a file. */
 interface Task {
+  /** That of a file differs between projects. */
+  readonly id?: string;
   readonly name: string;
   readonly type: string;
   readonly suite?: Task;
@@ -31,6 +33,8 @@ interface Task {
 interface Result {
   state: string;
   errors?: readonly unknown[];
+  /** The state of each kind of hook. */
+  hooks?: Record<string, string | undefined>;
   retryCount?: number;
   repeatCount?: number;
   /** Set after the last cleanup of the last attempt. */
@@ -77,6 +81,14 @@ export function watchVitest(worker: VitestWorker, tests: TestListener): void {
     // The state of a block also changes when one of its tests fails.
     if (task.type === 'suite') onSet(tests, result, 'errors', () => tests.fail(task));
     else watchAttempts(task, result, tests, () => running.set(task, result.errors?.length ?? 0));
+    const enter = (state?: string): void =>
+      tests.enter(titleOf(task), state === 'run' || task.type === 'suite' ? undefined : task);
+    result.hooks ??= {};
+    for (const kind of task.type === 'suite'
+      ? ['beforeAll', 'afterAll']
+      : ['beforeEach', 'afterEach'])
+      onSet(tests, result.hooks, kind, enter);
+    enter();
   };
   const follow = (current: Task | undefined): void => {
     for (const [task, earlier] of running) {
@@ -114,12 +126,14 @@ function watchAttempts(task: Task, result: Result, tests: TestListener, retried:
   });
 }
 
+const namesOf = (one?: Task): string[] => (one?.name ? [...namesOf(one.suite), one.name] : []);
+const titleOf = (task: Task): string => namesOf(task).join(' > ');
+
 function verdictOf(task: Task, earlier: number): Verdict | undefined {
   const { errors = [], state } = task.result as Result;
   if (state !== 'fail' || errors.length === 0) return undefined;
-  const names = (one?: Task): string[] => (one?.name ? [...names(one.suite), one.name] : []);
   return {
-    title: names(task).join(' > '),
+    title: titleOf(task),
     errors: errors.length > earlier ? errors.slice(earlier) : errors,
     place: (task.file ?? task).filepath,
   };

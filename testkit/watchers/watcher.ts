@@ -1,19 +1,28 @@
 /**
  * With `VALKEY_TS_REPORT`, finds the test runner of this thread, and has a report written for each test that fails. It needs
- * no change to the project, and only listens: see "Reports of failed tests" in docs/development/architecture.md.
+ * no change to the project, and only listens: see "Test runners and reports" in docs/development/architecture.md.
  */
 
+import { resolve } from 'node:path';
 import vm from 'node:vm';
 import { threadId } from 'node:worker_threads';
-import type { FollowedTests, TestReporter } from '../../redirect/followed-tests.js';
+import type {
+  Attempted,
+  FollowedTests,
+  TestMark,
+  TestReporter,
+} from '../../redirect/followed-tests.js';
 import { ReplacedMethod } from '../../redirect/replaced-method.js';
 import { type Routes, workerId } from '../../redirect/routes.js';
 import { appendEvent } from '../../redirect/run-directory.js';
+import { EarlierReports } from '../../redirect/stale-reports.js';
 import { ExecReporter } from '../../redirect/test-messages.js';
+import { orElse } from '../../runtime/probes.js';
 import { elapsedNow } from '../../runtime/true-timers.js';
 import type { TestListener, Verdict } from './boundaries.js';
 import { errorText } from './error-text.js';
-import { circusState, watchJest } from './jest.js';
+import { circusState, jestFile, watchJest } from './jest.js';
+import { TestMarks } from './marks.js';
 import { type MochaContext, watchMocha } from './mocha.js';
 import { watchNodeTests, whenNodeTestsBegin } from './node-test.js';
 import { VITEST_WORKER, vitestWorker, watchVitest } from './vitest.js';
@@ -34,6 +43,7 @@ export class TestWatcher implements FollowedTests {
   private readonly inProcess = new WeakMap<object, () => TestReporter>();
   /** What stands for each runner that was found. */
   private readonly watched = new WeakSet<object>();
+  private readonly marks: TestMarks;
   private contexts: WeakRef<vm.Context>[] = [];
   private attemptCount = 0;
   private isRunnerFound = false;
@@ -44,6 +54,7 @@ export class TestWatcher implements FollowedTests {
   constructor(routes: () => Routes | null) {
     this.routes = routes;
     this.ofExec = new ExecReporter(OWN_ID, routes);
+    this.marks = new TestMarks(OWN_ID, routes);
     // This may be the process that only starts the workers.
     whenNodeTestsBegin(() => this.safely(() => watchNodeTests(this.listenerFor(globalThis))));
     // vitest has set its state when it evaluates a file, and jest when it begins to catch errors.
@@ -70,6 +81,10 @@ export class TestWatcher implements FollowedTests {
     this.lookInto(realm as Realm);
     // jest runs the files of `setupFiles` before it has a state.
     if (realm !== globalThis) this.contexts.push(new WeakRef(realm));
+  }
+
+  sends(bytes: unknown): void {
+    this.marks.sends(bytes);
   }
 
   look(): void {
@@ -119,13 +134,19 @@ export class TestWatcher implements FollowedTests {
   }
 
   private listenerFor(realm: Realm): TestListener {
+    const { marks } = this;
     const attempts = new WeakMap<object, Attempt>();
+    const directories = [this.routes()?.report?.directory, realm.process.env.VALKEY_TS_REPORT];
+    const earlier = directories.flatMap((one) => (one ? new EarlierReports(resolve(one)) : []));
+    const source = () => vitestWorker(realm)?.current?.file?.id ?? jestFile(realm);
+    marks.followSockets();
     const reporters = (): TestReporter[] => {
       const own = this.inProcess.get(realm)?.();
       return [...(own ? [own] : []), ...(this.routes()?.report ? [this.ofExec] : [])];
     };
     const attemptOf = (test: object, startMs = listener.idleSinceMs): Attempt => {
-      if (!attempts.has(test)) attempts.set(test, new Attempt(++this.attemptCount, startMs));
+      if (!attempts.has(test))
+        attempts.set(test, new Attempt(`${OWN_ID}-${++this.attemptCount}`, startMs, marks.all));
       return attempts.get(test) as Attempt;
     };
     const listener = {
@@ -136,10 +157,15 @@ export class TestWatcher implements FollowedTests {
         attempts.delete(test);
         attemptOf(test, startMs);
       },
+      enter: (title: string, test?: object) => {
+        marks.enter(title, test && attemptOf(test));
+        for (const reports of earlier) orElse(undefined, () => reports.retire(title, source()));
+      },
       fail: (test: object) => attemptOf(test).capture(reporters(), realm.process.env),
       end: (test: object, verdict?: Verdict) => {
         if (verdict !== undefined && !attemptOf(test).isCaptured) listener.fail(test);
-        attempts.get(test)?.finish(verdict);
+        attempts.get(test)?.finish(verdict, source());
+        marks.leave(attempts.get(test));
         if (verdict !== undefined)
           appendEvent(this.routes()?.run?.directory, { kind: 'test-failed' });
         listener.idleSinceMs = elapsedNow();
@@ -170,15 +196,18 @@ export class TestWatcher implements FollowedTests {
 const globalOf = (context: vm.Context): Realm => new vm.Script('this').runInContext(context);
 
 /** One run of a test, or of the hooks of a block. */
-class Attempt {
-  private readonly id: string;
-  private readonly startMs: number;
+class Attempt implements Attempted {
+  readonly id: string;
+  readonly startMs: number;
+  readonly marks: readonly TestMark[];
+  hasEnded = false;
   private reporter: TestReporter | undefined;
   private captures = 0;
 
-  constructor(number: number, startMs: number) {
-    this.id = `${OWN_ID}-${number}`;
+  constructor(id: string, startMs: number, marks: readonly TestMark[]) {
+    this.id = id;
     this.startMs = startMs;
+    this.marks = marks;
   }
 
   get isCaptured(): boolean {
@@ -187,18 +216,18 @@ class Attempt {
 
   /** @param reporters - The first one that serves the test gets it. */
   capture(reporters: readonly TestReporter[], env: NodeJS.ProcessEnv): void {
-    const { id, startMs } = this;
-    this.reporter ??= reporters.find((one) => one.servesTest(startMs)) ?? reporters[0];
-    if (this.captures++ < MAX_CAPTURES) this.reporter?.capture(id, startMs, { ...env });
+    this.reporter ??= reporters.find((one) => one.servesTest(this.startMs)) ?? reporters[0];
+    if (this.captures++ < MAX_CAPTURES) this.reporter?.capture(this, { ...env });
   }
 
-  finish(verdict: Verdict | undefined): void {
+  finish(verdict: Verdict | undefined, source?: string): void {
+    this.hasEnded = true;
     if (!this.isCaptured) return;
     this.captures = 0;
     const texts = verdict?.errors.slice(0, MAX_ERRORS).map((one) => errorText(one, verdict.place));
     this.reporter?.finish(
       this.id,
-      verdict ? { title: verdict.title, error: texts?.join('\n\n') ?? '' } : null,
+      verdict ? { title: verdict.title, error: texts?.join('\n\n') ?? '', source } : null,
     );
   }
 }

@@ -2,170 +2,141 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { findingsOf } from '../../console/data/findings.js';
 import { ROOT } from '../helpers/packed.js';
 import { exec, project } from '../helpers/project.js';
-import { recordingIn } from '../helpers/reports.js';
+import { linesOf, recordingIn } from '../helpers/reports.js';
 
 const ENV = { VALKEY_TS_REPORT: 'reports' };
 
-/** Times that a test has not set are left out. */
-function textOf(report) {
-  const phrase = (one) =>
-    typeof one === 'string' ? one : (one.name ?? `\`${one.words.join(' ')}\``);
-  const text = findingsOf(report)
-    .flatMap(({ sentences }) => sentences.map((phrases) => phrases.map(phrase).join('')))
-    .join(' ');
-  return text
-    .replace(/ [\d.]+ m?s (earlier|(?=after the test))/g, (_, word) => (word ? '' : ' '))
-    .replace(/with [^.]*?(\.\d+ s)? to live/g, 'with a TTL')
-    .replace(/ \(app\)|#\d+/g, '');
-}
+/** The steps of the failing test have no author here. */
+const textOf = ({ histories }) =>
+  histories
+    .flatMap((key) => [...linesOf(key), ...key.similar.map((name) => `like ${name}`)])
+    .join('; ')
+    .replace(/#\d+|this test: /g, '')
+    .replace(/the earlier test "\d+ > earlier"/g, 'earlier');
 
-const NEVER = 'No recorded command had written it.';
-const SIMILAR = 'Similar keys written during this test:';
-const missing = (read, key = read.split(' ')[1]) => `At \`${read}\`, ${key} did not exist.`;
-const found = (read, type = 'string', ttl = 'no expiry') =>
-  `At \`${read}\`, ${read.split(' ')[1]} was a ${type} with ${ttl}.`;
-const written = (write, when = '') => `It was last written by \`${write}\`${when}.`;
-const BEFORE = ', before this test began';
 const GET = "EVAL return~redis.call('GET',KEYS[1]) 1";
 
 /** The steps of an earlier test, of the failing one, and of its cleanup. A number waits; LATER does not. */
-const BUGS = {
-  '| SET visits:2025-01-07 1; SET other 1; GET visits:2025-1-7': [
-    missing('GET visits:2025-1-7'),
-    NEVER,
-    SIMILAR,
-    'visits:2025-01-07.',
-  ],
-  '| SET user:7 a; DEL users:7': [missing('DEL users:7'), NEVER, SIMILAR, 'user:7.'],
-  '| SET app:cart:1 a; GET cart:1': [missing('GET cart:1'), NEVER, SIMILAR, 'app:cart:1.'],
-  '| SET cart:7 a; GET cart:undefined': [missing('GET cart:undefined'), NEVER, SIMILAR, 'cart:7.'],
-  '| LPUSH q:mail:wait a; RPOP q:Mail:wait': [
-    missing('RPOP q:Mail:wait'),
-    NEVER,
-    SIMILAR,
-    'q:mail:wait.',
-  ],
-  '| SET k a; SELECT 1; GET k': [
-    'At `GET k`, k did not exist in database 1. It existed in database 0 at that moment.',
-    NEVER,
-  ],
-  '| SET k a PX 5; 20; GET k': [
-    missing('GET k'),
-    written('SET k a PX 5'),
-    'That set a TTL of 5 ms. It had expired.',
-  ],
-  '| SET k a EX 60000; GET k': [
-    found('GET k', 'string', 'a TTL'),
-    written('SET k a EX 60000'),
-    'That set a TTL of 16 h 40 min.',
-  ],
-  '| SET k a; PEXPIREAT k 1700000060; GET k': [
-    missing('GET k'),
-    written('SET k a'),
-    'It was deleted by `PEXPIREAT k 1700000060`.',
-  ],
-  '| SET k a EX 60; SET k b; TTL k': [found('TTL k'), written('SET k b'), 'That removed its TTL.'],
-  '| HSET h a 1; PEXPIRE h 5; 20; HGET h a': [
-    missing('HGET h a'),
-    written('HSET h a 1'),
-    'Its expiry was changed by `PEXPIRE h 5`. That set a TTL of 5 ms. It had expired.',
-  ],
-  '| SET n 5 PX 5; 20; INCR n; GET n': [
-    found('GET n'),
-    'An older value had expired.',
-    written('INCR n'),
-  ],
-  '| LATER SET k a; GET k': [
-    missing('GET k'),
-    NEVER,
-    '`SET k a` arrived after the test had failed, when it had already ended.',
-  ],
-  '| GET k | SET k a': [missing('GET k'), NEVER, '`SET k a` arrived after the test had failed.'],
-  'SET k old | GET k': [found('GET k'), written('SET k old', BEFORE)],
-  'INCR n | INCR n; GET n': [
-    found('GET n'),
-    `It was written by \`INCR n\`${BEFORE}.`,
-    written('INCR n'),
-  ],
-  'SET lock a | SET lock b NX': [found('SET lock b NX'), written('SET lock a', BEFORE)],
-  'SET k a | FLUSHDB; GET k': [
-    missing('GET k'),
-    written('SET k a', BEFORE),
-    'Its database was emptied by `FLUSHDB`.',
-  ],
-  '| INCR n; SADD n a': [found('SADD n a'), written('INCR n')],
-  '| MULTI; SET k a; DEL k; GET k; EXEC': [
-    'At `GET k` in a transaction, k did not exist. It was last written by `SET k a` in a transaction. It was deleted by `DEL k` in a transaction.',
-  ],
-  [`| SET job:1 a; ${GET} jobs:1`]: [
-    'At `GET jobs:1` in a script, jobs:1 did not exist.',
-    NEVER,
-    SIMILAR,
-    'job:1.',
-  ],
+const CASES = {
+  '| SET visits:2025-01-07 1; SET other 1; GET visits:2025-1-7':
+    'GET visits:2025-1-7: none; like visits:2025-01-07',
+  '| SET user:7 a; DEL users:7': 'DEL users:7: none; like user:7',
+  '| SET cart:7 a; DEL cart:7; GET cart:undefined': 'GET cart:undefined: none; like cart:7',
+  'LPUSH mq:mail:wait a | RPOP mq:Mail:wait': 'RPOP mq:Mail:wait: none; like mq:mail:wait',
+  '| SET cart a; GET lock:order:4': 'GET lock:order:4: none',
+  '| SET k a; SELECT 1; GET k': 'GET k: none but in 0',
+  '| SET k a PX 5; 20; GET k; PUBLISH news a':
+    'SET k a PX 5: none > a with a TTL; the server: expired; GET k: none',
+  '| SET k a; PEXPIREAT k 1700000060; GET k':
+    'SET k a: none > a; PEXPIREAT k 1700000060: a > none; GET k: none',
+  '| SET k a EX 60; SET k b; TTL k':
+    'SET k a EX 60: none > a with a TTL; SET k b: a with a TTL > b; TTL k: b',
+  '| SET n 5 PX 5; 20; INCR n':
+    'SET n 5 PX 5: none > 5 with a TTL; the server: expired; INCR n: none > 1',
+  '| LATER SET k a; GET k': 'GET k: none; this test, late: SET k a: none > a',
+  '| GET k | SET k a': 'GET k: none; a hook, late: SET k a: none > a',
+  'SET k a; GET k | SET k b NX': 'earlier: SET k a: none > a; SET k b NX: a',
+  'SET k a; DEL k; SET k b | GET k':
+    'earlier: DEL k: a > none; earlier: SET k b: none > b; GET k: b',
+  'SET k a; SET k b; DEL k | GET k':
+    'earlier: SET k b: a > b; earlier: DEL k: b > none; GET k: none',
+  'SET k a | FLUSHDB; GET k': 'earlier: SET k a: none > a; FLUSHDB: none; GET k: none',
+  '| INCR n; SADD n a': 'INCR n: none > 1; SADD n a: 1',
+  '| MULTI; SET k a; GET k; EXEC': 'SET k a in a transaction: none > a; GET k in a transaction: a',
+  [`| SET job:1 a; ${GET} jobs:1`]: 'GET jobs:1 in a script: none; like job:1',
+  '| GET k; GET n; GET q; GET k': 'GET k: none; GET q: none; GET n: none',
+  '| RPUSH q a; BLPOP q 1': 'RPUSH q a: none > list; BLPOP q 1: list > none',
+  '| SET k a': '',
+  'SET k a; GET k |': '',
+  '| | SET k a; GET k': '',
+  '| WATCH k; MULTI; SET k a; DISCARD': '',
 };
 
-const FILLED = '`SET k a` wrote it after that read.';
-/** Correct uses, in tests that fail for another reason. */
-const UNRELATED = {
-  '|': [],
-  '| SET k a': [],
-  'SET k a; GET k |': [],
-  '| | SET k a; GET k': [],
-  '| GET k; SET k a': [missing('GET k'), NEVER, FILLED],
-  '| GET k; SET k a | FLUSHALL': [missing('GET k'), NEVER, FILLED],
-  '| GET k; SET k a; GET k': [found('GET k'), written('SET k a')],
-  '| SET k a; GET k | DEL k': [found('GET k'), written('SET k a')],
-  '| SET k a; GET k | FLUSHALL; SET k a': [found('GET k'), written('SET k a')],
-  '| SET k a; GET k | SET other a; GET k': [found('GET k'), written('SET k a')],
-  '| SET lock:order:1 a NX PX 15000; GET lock:order:1': [
-    found('GET lock:order:1', 'string', 'a TTL'),
-    written('SET lock:order:1 a NX PX 15000'),
-    'That set a TTL of 15 s.',
-  ],
-  'SET lock:order:2 a | GET lock:order:3': [missing('GET lock:order:3'), NEVER],
-  '| SET cart a; GET lock:order:4': [missing('GET lock:order:4'), NEVER],
-  '| RPUSH q a; LPOP q; LPOP q': [
-    missing('LPOP q'),
-    written('RPUSH q a'),
-    'It was deleted by `LPOP q`.',
-  ],
-  '| RPUSH q a; BLPOP q 1': [found('BLPOP q 1', 'list'), written('RPUSH q a')],
-  '| HSET h a 1; HGET h b': [found('HGET h b', 'hash'), written('HSET h a 1')],
-  'SET k old | SET k new; GET k': [found('GET k'), written('SET k new')],
-  '| SET a 1; RENAME a k; GET k': [
-    found('GET k'),
-    written('RENAME a k'),
-    found('RENAME a k'),
-    written('SET a 1'),
-  ],
-  '| SELECT 1; SET k a; MOVE k 0; SELECT 0; GET k': [
-    found('GET k'),
-    written('MOVE k 0'),
-    'At `MOVE k 0`, k was a string in database 1 with no expiry.',
-    written('SET k a'),
-  ],
-  '| WATCH k; MULTI; SET k a; DISCARD; PUBLISH news a': ['`PUBLISH news a` reached no subscriber.'],
-};
-
-t.test('planted bugs, and failures that have nothing to do with the data', async (t) => {
-  const cases = Object.entries({ ...BUGS, ...UNRELATED });
+t.test('each key that was read has its history', async (t) => {
   const { cwd, run } = project(t, {
     'a.test.cjs': readFileSync(join(ROOT, 'tests/fixtures/facts.cjs'), 'utf8'),
-    'tests.json': cases.map(([steps]) => steps),
+    'tests.json': Object.keys(CASES),
   });
   await run(exec('--', 'node', '--test', 'a.test.cjs'), ENV);
-  for (const [i, [steps, sentences]] of cases.entries()) {
+  for (const [i, [steps, expected]] of Object.entries(CASES).entries()) {
     const text = textOf(recordingIn(join(cwd, `reports/${i}-failing-test.html`)));
-    // The next test of the file may write the same key.
-    const own = steps.includes('LATER')
-      ? text
-      : text.replace(/ `[^`]*` arrived[^.]*already ended\./g, '');
-    t.equal(own, sentences.join(' '), steps);
+    t.equal(steps.includes('GET q') ? text.replace(/; like \w/g, '') : text, expected, steps);
   }
+});
+
+t.test('a name that a variable holds is found among similar keys, and stays hidden', async (t) => {
+  const source = `const { ask } = require('./ask.cjs');
+    require('node:test')('reads ' + process.env.ADMIN_PIN, async () => {
+      await ask(6379, 'SET', process.env.QUEUE_NAME + ':1', 'a');
+      await ask(6379, 'GET', process.env.QUEUE_NAME + ':l');
+      if (!process.env.IS_FIXED) throw new Error('wrong');
+    });`;
+  const { cwd, run } = project(t, { 'a.test.cjs': source });
+  const env = { ...ENV, QUEUE_NAME: 'orders-of-the-shop', ADMIN_PIN: 4711 };
+  await run(exec('--', 'node', '--test', 'a.test.cjs'), env);
+  t.match(textOf(recordingIn(join(cwd, 'reports/reads-_.html'))), /like \(QUEUE_NAME \):1$/);
+  await run(exec('--', 'node', '--test', 'a.test.cjs'), { ...env, IS_FIXED: 1 });
+  t.strictSame(readdirSync(join(cwd, 'reports')), ['earlier']);
+});
+
+t.test('the report of a run goes when the run passes', async (t) => {
+  const { cwd, run } = project(t);
+  await run(exec('--', 'node', '-e', 'process.exit(1)'), ENV);
+  t.strictSame(readdirSync(join(cwd, 'reports')), ['exec-node.html']);
+  await run(exec('--', 'node', '-e', '0'), ENV);
+  t.strictSame(readdirSync(join(cwd, 'reports')), ['earlier']);
+});
+
+t.test('times count from the start of the test, under every clock', async (t) => {
+  const source = `const { mock, test } = require('node:test');
+    const tests = require('valkey-ts/node-test').useServer(JSON.parse(process.env.OPTIONS));
+    const advance = async (ms) => {
+      if (process.env.OPTIONS.includes('skip')) await new Promise((done) => setTimeout(done, ms));
+      else if (process.env.OPTIONS.includes('timers')) mock.timers.tick(ms);
+      else await tests.server.clock.advance(ms);
+    };
+    for (const name of ['first', 'second']) test(name, async (t) => {
+      if (process.env.OPTIONS.includes('timers')) mock.timers.enable({ apis: ['Date'], now: new Date('2020-01-01') });
+      t.after(() => mock.timers.reset());
+      const { server } = tests;
+      await server.call('SET', 'k', 'a', 'EX', 10);
+      await advance(3_600_000);
+      await server.call('SET', 'k', 'b');
+      await advance(20_000);
+      server.reset();
+      await advance(20_000);
+      await server.call('GET', 'k');
+      throw new Error('wrong');
+    });`;
+  for (const clock of ['manual', 'timers', 'skip']) {
+    const { cwd, run } = project(t, { 'a.test.cjs': source });
+    await run(['node', '--test', 'a.test.cjs'], { ...ENV, OPTIONS: JSON.stringify({ clock }) });
+    const { events, failure, histories } = recordingIn(join(cwd, 'reports/second.html'));
+    t.match(failure, /^wrong/);
+    const seconds = ({ atMs }) => Math.floor(atMs / 1000);
+    t.strictSame(
+      [
+        seconds(events.at(-1)),
+        ...histories[0].steps.slice(-5).map((one) => `${one.kind} ${seconds(one)}`),
+      ],
+      [3640, 'written 0', 'expired 10', 'written 3600', 'emptied 3620', 'read 3640'],
+      clock,
+    );
+  }
+});
+
+t.test('an assertion that two values differ gets no diff', async (t) => {
+  const source = `require('node:test')('same', () => {
+    throw Object.assign(new Error('expected null not to be null'), { actual: null, expected: null, showDiff: true });
+  });`;
+  const { cwd, run } = project(t, { 'a.test.cjs': source });
+  await run(exec('--', 'node', '--test', 'a.test.cjs'), ENV);
+  t.match(
+    recordingIn(join(cwd, 'reports/same.html')).failure,
+    /^expected null not to be null\n +at /,
+  );
 });
 
 const FAILS = `const { test } = require('node:test');
@@ -221,7 +192,7 @@ t.test(
     );
     t.equal(
       textOf(report),
-      found('get user:77777'),
+      'get user:77777: 77777',
       'nothing is said of a write that was forgotten',
     );
   },

@@ -27,19 +27,18 @@ async function reports(t) {
   return { open, page };
 }
 
-t.test('a fact leads to the events of its key', WITH_BROWSER, async (t) => {
+t.test('the keys are in the order of reading, each with its history', WITH_BROWSER, async (t) => {
   const { open, page } = await reports(t);
-  await open('SET a 1; SET lock:order:1 a PX 1500; 2000; GET lock:order:1; GET a');
+  await open('SET a 1; SET lock:order:1 a PX 1500; 2000; GET a; GET lock:order:1; PUBLISH news a');
+  await shows(page, '.histories summary', /^lock:order:1 was missing. a was "1".$/);
   await shows(
     page,
-    '.findings li',
-    /^miss expired At GET lock:order:1, .* \(client \d+\) 2 s earlier. That set a TTL of 1.5 s. It had expired 500 ms earlier. At GET a, a was a string/,
+    '.histories details:first-of-type li',
+    /^\+0 ms client \d+ SET lock:order:1 a PX 1500 found it missing, and left it "a" with 1.5 s to live \+1.5 s the server it expired \+2 s client \d+ GET lock:order:1 found it missing$/,
   );
   t.match(await textIn(page, '.verdict'), /written \d+ \w+ \d{4}, \d\d:\d\d:\d\d/);
-  await press(page, /^At GET a/);
+  await page.getByRole('link', { name: 'Show its events' }).last().click();
   await shows(page, '.events .request', /^SET a 1 GET a$/);
-  await open('HELLO 3; SUBSCRIBE orders; PUBLISH order a');
-  await shows(page, '.findings li', /PUBLISH order a reached no subscriber. .* to orders.$/);
 });
 
 t.test('the rows, below a long failure', WITH_BROWSER, async (t) => {
@@ -52,21 +51,21 @@ t.test('the rows, below a long failure', WITH_BROWSER, async (t) => {
   await shows(
     page,
     '.events',
-    /SET shop:pro…talog:a:price:\S+ 1 OK .* shop:pro…talog:b:\S+ 2 EX 7200 OK expires in 2 h/,
+    /SET shop:pro…talog:a:price:\S+ 1 OK .* shop:pro…talog:b:\S+ 2 EX 7200 OK/,
   );
   await shows(
     page,
     '.events',
-    /by 1 s \+1 s test clock advances by 2 s \+3 s test clock advances by 3 h \+2 h server/,
+    /by 1 s \+1 s test clock advances by 2 s \+3 s test clock advances by 3 h \+2 h 0.001 s server/,
   );
   await shows(
     page,
     '.events',
-    /\+3 h client \d+ EVAL "return 'longlong…" 3 q:a:{wait,active,meta}/,
+    /\+3 h 3 s client \d+ EVAL "return 'longlong…" 3 q:a:{wait,active,meta}/,
   );
-  await shows(page, '.events', /GET users:<b> miss 3 times \(nil\)$/);
-  t.match(await textIn(page, '.findings li'), 'Similar keys written in this timeline: user:<b>.');
-  for (const selector of ['.findings', '.events li:last-child']) {
+  await shows(page, '.events', /GET users:<b> 3 times \(nil\)$/);
+  t.match(await textIn(page, '.histories summary'), 'users:<b> was missing. Similar: user:<b>');
+  for (const selector of ['.histories', '.events li:last-child']) {
     const { height, y } = await page.locator(selector).boundingBox();
     t.ok(y + height <= 800, `${selector} is on the first screen`);
   }

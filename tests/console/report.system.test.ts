@@ -41,7 +41,7 @@ t.test('pytest', { skip: WITH_BROWSER.skip || needsPython().skip }, async (t) =>
   t.strictSame(await findings(page), []);
   await press(page, /^1 × DECRBY/);
   await press(page, /^Show its/);
-  await shows(page, '.events', /^\S+ m?s client \d+ SET stock:tea 5.0 OK/);
+  await shows(page, '.events', /^[^:]* client \d+ SET stock:tea 5.0 OK/);
 });
 
 t.test('a BullMQ worker', WITH_BROWSER, async (t) => {
@@ -74,7 +74,7 @@ t.test('the filter, folded commands, the events of a key, and markup', WITH_BROW
   await shows(page, '.errors', /^2 error replies 2 × EVAL <img src=x onerror=alert\(1\)>$/);
   await shows(page, '.events', /2 commands: RPUSH, GET on k other \+0 ms test LRANGE/);
   await press(page, /^2 commands/);
-  await shows(page, '.events', /script RPUSH k a b 2 script GET other miss \(nil\)/);
+  await shows(page, '.events', /script RPUSH k a b 2 script GET other \(nil\)/);
   const filters = {
     '(error)': /^(EVAL .*?>" ?){2}$/,
     '["a", "b"]': /^LRANGE k 0 -1$/,

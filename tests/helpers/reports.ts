@@ -39,3 +39,14 @@ export function leavesReports(t: Test, cwd: string, program: string, ...args: st
   t.matchStrict(closed.failure, /^closed early\n {4}at .*suite\.cjs:18:/);
   t.strictSame(closed.events, []);
 }
+
+/** A line for each step of a key: its author, its command or kind, and the states that it has found and left. */
+export function linesOf({ steps }): string[] {
+  const state = ({ otherDbs, ttlMs, type, value }) =>
+    `${value ?? type}${ttlMs < 0 ? '' : ' with a TTL'}${otherDbs ? ` but in ${otherDbs}` : ''}`;
+  return steps.map(({ author, deed, found, gap, isLate, kind, left }) => {
+    const what = deed ? `${deed.words.join(' ')}${deed.within && ` in a ${deed.within}`}` : kind;
+    const states = [found, left].flatMap((one) => (one && deed ? state(one) : [])).join(' > ');
+    return `${gap ? `(${gap}) ` : ''}${author}${isLate ? ', late' : ''}: ${what}${states && `: ${states}`}`;
+  });
+}

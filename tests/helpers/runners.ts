@@ -5,7 +5,7 @@ import type { Test } from 'tap';
 import { ROOT } from './packed.js';
 import { freePort } from './ports.js';
 import { exec, project } from './project.js';
-import { recordingIn } from './reports.js';
+import { linesOf, recordingIn } from './reports.js';
 
 const GLOBALS = 'afterAll, afterEach, beforeAll, beforeEach, describe';
 const RENAMED = 'afterAll: after, afterEach, beforeAll: before, beforeEach, describe';
@@ -224,4 +224,38 @@ export async function checkReports(t: Test, runner: Runner, setup: Setup) {
     t.strictSame(keys, written.slice(0, 1), name);
   }
   return result;
+}
+
+/** A report names the author of each write, and goes when its test passes. */
+export async function checkAuthors(t: Test, runner: Runner, setup: 'exec' | 'preset') {
+  const { cwd, file, run, words } = prepare(t, runner);
+  const name = file('authors', "require('./authors.cjs')(api);");
+  const command =
+    setup === 'exec'
+      ? exec('--', ...words, name)
+      : [...words, ...RUNNERS[runner.kind].preset, name];
+  const env = { REDIS_URL: `redis://127.0.0.1:${await freePort()}`, VALKEY_TS_REPORT: 'reports' };
+  await run(command, env);
+  const linesIn = (title) =>
+    recordingIn(join(cwd, `reports/${title}.html`)).histories.flatMap(linesOf);
+  t.strictSame(linesIn('adds'), [
+    'a hook: set counter 40: none > 40',
+    'the earlier test "fills": incrby counter 10: 40 > 50',
+    'this test: get counter: 50',
+    'this test: incrby counter 10: 50 > 60',
+    'this test: get counter: 60',
+  ]);
+  t.strictSame(linesIn('misses'), ['this test: get profile: none']);
+  t.strictSame(linesIn('forgets'), [
+    'this test: set name old: none > old',
+    'this test: get name: old',
+    'this test, during the later test "follows", late: set name new: old > new',
+  ]);
+  t.strictSame(linesIn('block-hooked').slice(-3), [
+    'a hook: set name hooked: own > hooked',
+    'this test: get name: hooked',
+    'a hook, late: del name: hooked > none',
+  ]);
+  t.equal((await run(command, { ...env, IS_FIXED: 1 })).code, 0);
+  t.strictSame(readdirSync(join(cwd, 'reports')), ['earlier']);
 }

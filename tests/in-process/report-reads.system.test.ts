@@ -1,7 +1,7 @@
 /** The facts of a report, against a model of the keys. */
 import t from 'tap';
 import { startServer } from '../helpers/library.js';
-import { reportOf } from '../helpers/reports.js';
+import { linesOf, reportOf } from '../helpers/reports.js';
 import { oneOf, seeded } from '../helpers/seeded.js';
 
 t.test('each read has the state of its key, its last write, and its end', async (t) => {
@@ -48,13 +48,15 @@ t.test('each read has the state of its key, its last write, and its end', async 
     const other = pick('a', 'b');
     const { within } = await send('GET', other);
     const [now, known] = [live(db, other), model[db].get(other)];
-    const [read] = reportOf(t, server).reads;
-    const last = read.earlier.findLast(({ kind }) => kind === 'written')?.deed;
+    const [read] = reportOf(t, server).histories;
+    const changes = read.steps.filter(({ kind }) => kind !== 'read');
+    const last = changes.findLast(({ deed }) => /^(SET|INCR)$/.test(deed?.words[0]))?.deed;
+    const { otherDbs = [], ttlMs, type } = read.found;
     const seen = {
-      ...{ db: read.db, name: read.name, within: read.deed.within, ttlMs: read.ttlMs },
-      ...{ exists: read.type !== 'none', otherDbs: read.otherDbs, isUnwritten: read.isUnwritten },
+      ...{ db: read.db, name: read.name, within: read.steps.at(-1).deed.within, ttlMs },
+      ...{ exists: type !== 'none', otherDbs, isUnwritten: changes.length === 0 },
       last: last && { words: last.words, within: last.within },
-      end: read.type === 'none' ? read.earlier.at(-1)?.kind : undefined,
+      end: type === 'none' ? changes.at(-1)?.kind.replace('written', 'deleted') : undefined,
     };
     const expected = {
       ...{
@@ -82,16 +84,41 @@ t.test('what no command of a client has done is named as such', async (t) => {
     await call('SET', key, 'b');
     await work();
     await call('GET', key);
-    const [{ earlier, type }] = reportOf(t, server).reads;
-    return [type, ...earlier.map(({ deed, kind }) => `${kind} ${deed?.words[0] ?? '-'}`)].join(
-      ', ',
-    );
+    const lines = linesOf(reportOf(t, server).histories[0]);
+    return lines.slice(lines.findLastIndex((line) => line.includes(`SET ${key} b`)) + 1).join('; ');
   };
-  t.equal(await stepsAfter(() => server.load({ k: 'c' })), 'string, written -');
-  t.equal(await stepsAfter(() => server.reset()), 'none, written SET, emptied -');
-  t.match(await stepsAfter(() => server.reset(), 'seeded'), /^string, (emptied|written) -$/);
-  t.equal(await stepsAfter(() => call('SWAPDB', 0, 1)), 'none, written SET, swapped SWAPDB');
-  t.equal(await stepsAfter(() => server.restart()), 'string, written SET, restarted -');
+  t.match(
+    await stepsAfter(() => server.load({ k: 'c' })),
+    /^(the seed: written; )+test: GET k: c$/,
+  );
+  t.equal(await stepsAfter(() => server.reset()), 'a reset: emptied; test: GET k: none');
+  t.match(
+    await stepsAfter(() => server.reset(), 'seeded'),
+    /^a reset: emptied; the seed: \w+; test: GET seeded: a$/,
+  );
+  t.equal(
+    await stepsAfter(() => call('SWAPDB', 0, 1)),
+    'test: SWAPDB 0 1; test: GET k: none but in 1',
+  );
+  t.equal(await stepsAfter(() => server.restart()), 'the server: restarted; test: GET k: b');
   const evict = () => call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru', 'maxmemory', 1);
-  t.equal(await stepsAfter(evict), 'none, written SET, evicted -');
+  t.equal(await stepsAfter(evict), 'the server: evicted; test: GET k: none');
+});
+
+t.test('a long history keeps its start and its end, and counts the rest', async (t) => {
+  const { call, server } = await startServer(t, { recordCommands: true });
+  for (let i = 0; i < 1000; i++) await call('INCR', 'n');
+  const lines = linesOf(reportOf(t, server).histories[0]);
+  t.strictSame(
+    [lines.length, lines[0], lines[20], lines.at(-1)],
+    [40, 'test: INCR n: none > 1', '(960) test: INCR n: 980 > 981', 'test: INCR n: 999 > 1000'],
+  );
+});
+
+t.test('a missing key is compared with those of the seed', async (t) => {
+  const data = Object.fromEntries(Array.from({ length: 3000 }, (_, i) => [`product:${i}`, 'a']));
+  const { call, server } = await startServer(t, { data, recordCommands: true });
+  server.reset();
+  await call('GET', 'products:17');
+  t.equal(reportOf(t, server).histories[0].similar[0], 'product:17');
 });

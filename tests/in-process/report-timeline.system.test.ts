@@ -6,14 +6,14 @@ import { reportOf } from '../helpers/reports.js';
 import { until } from '../helpers/until.js';
 
 function linesOf(t, subject) {
-  const { droppedEvents, events, startMs } = reportOf(t, subject);
+  const { droppedEvents, events } = reportOf(t, subject);
   t.equal(droppedEvents + events.filter(({ gap }) => gap).length, 0, 'there is no gap');
   return events.map(({ atMs, isWaiting, keys, repeats, reply = '', text, words }) =>
     [
-      atMs - startMs,
+      atMs,
       ...(words ?? [...keys, text]),
       isWaiting ? 'waits' : reply.replaceAll('\r\n', ' ').trim(),
-      repeats ? `×${repeats.count} until ${repeats.untilMs - startMs}` : '',
+      repeats ? `×${repeats.count} until ${repeats.untilMs}` : '',
     ]
       .filter((part) => part !== '')
       .join(' '),

@@ -10,17 +10,11 @@ import { recordingIn, reportOf } from '../helpers/reports.js';
 import { untilReply } from '../helpers/until.js';
 
 /** Each event as a line, without the handshakes of clients. */
-const linesOf = ({ events, startMs }) =>
+const linesOf = ({ events }) =>
   events
     .filter(({ words = [] }) => !/^(hello|client|info)$/i.test(words[0] ?? ''))
     .map(({ atMs, fault, keys, reply, text, words }) =>
-      [
-        atMs - startMs,
-        ...(words ?? keys),
-        text ?? '=>',
-        reply?.replaceAll('\r\n', ' ').trim(),
-        fault,
-      ]
+      [atMs, ...(words ?? keys), text ?? '=>', reply?.replaceAll('\r\n', ' ').trim(), fault]
         .filter((part) => part !== undefined && part !== '')
         .join(' '),
     );

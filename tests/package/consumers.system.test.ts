@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
-import { checkBoundaries, checkReports } from '../helpers/runners.js';
+import { checkAuthors, checkBoundaries, checkReports } from '../helpers/runners.js';
 import { checkSetups, checkSkipping, checkVerdicts } from '../helpers/skipping.js';
 
 const EXAMPLES = join(ROOT, 'docs/examples');
@@ -174,6 +174,7 @@ t.test('the package works with current runners and clients', { skip }, async (t)
     const runner = { flags, installed: path, kind };
     await t.test(`resets under ${kind}`, (t) => checkBoundaries(t, runner));
     await t.test(`reports of ${kind} with ${setup}`, (t) => checkReports(t, runner, setup));
+    await t.test(`authors of ${kind} with ${setup}`, (t) => checkAuthors(t, runner, setup));
   }
 
   await t.test('the clock skip', async (t) => {

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { FULL_RUN_ONLY, IS_FULL_RUN } from '../helpers/long-run.js';
 import { emptyProject, offline, pack, projectWith, run } from '../helpers/packed.js';
 import {
+  checkAuthors,
   checkBoundaries,
   checkConcurrent,
   checkReports,
@@ -44,6 +45,8 @@ async function check(t: Test, runner: Runner, isThorough: boolean) {
     const result = await checkReports(t, runner, 'exec');
     if (isThorough) t.strictSame(result, (await runFailures(t, runner, 'exec', '')).result);
   });
+  for (const setup of ['exec', 'preset'] as const)
+    await t.test(`authors under ${setup}`, (t) => checkAuthors(t, runner, setup));
   if (isThorough && (runner.kind === 'jest' || runner.kind === 'vitest'))
     await t.test('concurrent tests', (t) => checkConcurrent(t, runner));
   for (const setup of isThorough ? (['useServer', 'isolate'] as const) : [])

@@ -5,7 +5,11 @@ import { NO_FILE } from '../../project/project-file.js';
 import { formatAddress, readAddress } from '../../redirect/address.js';
 
 const OPEN = NO_FILE.servers[0];
-const listing = (text, more = {}) => ({ addresses: text.split(' ').map(readAddress), ...more });
+const listing = (text, more = {}) => ({
+  addresses: text.split(' ').map(readAddress),
+  options: {},
+  ...more,
+});
 const listed = (...texts) => ({ servers: texts.map((text) => listing(text)) });
 
 function plan(env, { disputed = {}, options, overridden = {}, ...keys } = {}) {

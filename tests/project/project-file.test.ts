@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { EnvFiles } from '../../project/env-files.js';
-import { findProjectFile } from '../../project/project-file.js';
+import { findProjectFile, NO_FILE } from '../../project/project-file.js';
 import { temporaryFolder } from '../helpers/program.js';
 
 const ENV = { REDIS_URL: 'redis://cache:1' };
@@ -18,7 +18,7 @@ function read(content, directory = folder) {
 }
 
 t.test('the file is found from a subdirectory, however an editor has saved it', async (t) => {
-  t.equal(findProjectFile(temporaryFolder(t), ENV), null);
+  t.equal(findProjectFile(temporaryFolder(t), ENV), NO_FILE);
   mkdirSync(join(folder, 'a/b'), { recursive: true });
   const file = {
     servers: [{ config: { requirepass: 'é' } }, { addresses: '127.0.0.1', replicas: 1 }],

@@ -11,13 +11,14 @@ const pointer =
     const file = { servers: [], allow: [], ...given };
     const servedOrRest = (address) => (address.port === 443 ? REST : served(address));
     const places = {
-      first,
+      main: first,
+      addsUsual: !listens,
       isOwn: () => false,
       listens,
       password: () => password,
       served: servedOrRest,
     };
-    pointVariables(env, file, unsetIn([fromFiles], file, []), places);
+    pointVariables(env, file, unsetIn([fromFiles], file, [], []), places);
     return env;
   };
 const [pointAll, pointExisting] = [pointer(false), pointer(true)];

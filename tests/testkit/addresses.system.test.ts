@@ -48,7 +48,7 @@ t.test('useServer resets each server of the variables, and moves its clock', asy
 t.test('tests.server is the main server, or the chosen one, whoever connects first', async (t) => {
   const main = `${IMPORTS}
     import { getServer } from 'valkey-ts/register';
-    const tests = useServer({ server: process.env.CHOSEN });
+    const tests = useServer({ server: process.env.CHOSEN?.replace('DEFAULT', 'localhost:6379') });
     test('test', async () => {
       for (const host of process.argv.slice(2)) await ask({ host, port: 6379 }, 'SET', host, '1');
       console.log('by name', await getServer('CACHE_URL').call('DBSIZE'));
@@ -71,7 +71,7 @@ t.test('tests.server is the main server, or the chosen one, whoever connects fir
       /by name 1\n.*Cannot tell which server(?=.*'CACHE_URL').*'JOBS_URL'/s,
     );
     t.match(await output({ CHOSEN: 'JOBS_URL' }), 'by name 1\nkeys jobs.invalid\n');
-    t.match(await output({ CHOSEN: 'localhost:6379' }), 'keys localhost\n');
+    t.match(await output({ CHOSEN: 'DEFAULT' }), 'keys localhost\n');
     t.match(await output({ CHOSEN: 'JOB' }), 'No server has the name JOB');
   }
 });
@@ -243,7 +243,11 @@ t.test('variables reach their servers in each form that a loader gives them', as
         ),
       )
     ).stdout;
-  t.match(await print('console.log(env.REDIS_URL)'), /^redis:..default:pear@127.0.0.1:\d+\/1\n/);
+  t.equal(await print('console.log(env.REDIS_URL)'), 'undefined\n');
+  t.match(
+    (await run(exec('printenv', 'REDIS_URL'))).stdout,
+    /^redis:..default:pear@127.0.0.1:\d+\/1\n/,
+  );
   t.equal(
     await print('console.log(env.REDIS_URL)', '--env-file=e2e.env'),
     'redis://second.invalid/7\n',
@@ -259,7 +263,7 @@ t.test('variables reach their servers in each form that a loader gives them', as
   const combined = project(t, { '.env': env.slice(1).join('\n') });
   const ping =
     "require('./ask.cjs').ask({ host: 'jobs.invalid', port: +process.env.REDIS_PORT }, 'PING').then(console.log)";
-  t.equal((await combined.run(exec(NODE, '-e', ping))).stdout, '+PONG\n');
+  t.equal((await combined.run(exec(NODE, '--env-file=.env', '-e', ping))).stdout, '+PONG\n');
 });
 
 t.test('--explain prints the table without passwords, and starts nothing', async (t) => {

@@ -24,8 +24,8 @@ export function Details({ event, onBack, onReveal, onServer, report }: DetailsPr
   useLayoutEffect(() => onServer(event.server), [event.server]);
   const isCommand = event.kind === 'command';
   const facts = [
-    ['Time', offsetText(event.atMs - report.startMs, 4)],
-    ['Repeated', repeatsText(event, report.startMs)],
+    ['Time', offsetText(event.atMs)],
+    ['Repeated', repeatsText(event)],
     ['Waited', isCommand && event.waitedMs !== undefined ? exactDuration(event.waitedMs) : ''],
     ['Client', event.kind === 'note' ? '' : textOf(event.client)],
     ['Node', event.node],
@@ -79,7 +79,9 @@ function Keys({ event, report }: Pick<DetailsProps, 'event' | 'report'>) {
   const keys = [...new Map(named)];
   return (
     <>
-      {keys.length > 0 && <h3>Its keys, at the end</h3>}
+      {keys.length > 0 && (
+        <h3>Its keys, {report.isOfTest ? 'at the first error' : 'at the end'}</h3>
+      )}
       {keys.slice(0, MAX_KEYS).map(([id, key]) => {
         const found = data.find(key.db, key.name);
         const uses = report.events?.filter((one) => withCalls(one).some((it) => touches(it, key)));
@@ -89,7 +91,7 @@ function Keys({ event, report }: Pick<DetailsProps, 'event' | 'report'>) {
             {found ? (
               <TypeTag type={found.type} />
             ) : (
-              <span>{report.droppedKeys > 0 ? 'not in the report' : 'does not exist'}</span>
+              <span>{report.droppedKeys > 0 ? 'not in the report' : 'missing then'}</span>
             )}
             {found && (
               <span>{found.ttlMs < 0 ? 'no expiry' : `expires in ${duration(found.ttlMs)}`}</span>

@@ -4,7 +4,6 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Bytes } from '../../components/basics.js';
 import { moveFocus } from '../../components/hooks.js';
 import { Icon } from '../../components/icons.js';
-import { expiryOf, expiryText } from '../../data/expiries.js';
 import { count, counted, exactDuration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
 import type { KeyShortener } from '../../data/similar-keys.js';
@@ -14,6 +13,8 @@ import { callsOf, isError, noteOrigin, type Row, rowsOf, withCalls } from './row
 
 const PAGE = 500;
 const MAX_LINE = 200;
+/** Unless the test moves the clock by hand. */
+const MIN_JUMP_MS = 1000;
 
 interface RowProps {
   readonly report: Report;
@@ -47,12 +48,10 @@ export function EventList({ finalGap, rows, ...props }: EventListProps) {
   const tabStop = shown.find(isSelected) ?? shown.at(-1);
   const jumps = useMemo(() => jumpsOf(rows, report), [rows]);
   const move = (index: number) => {
-    const ms = report.isClockManual ? (jumps[index] ?? 0) : 0;
+    const ms = jumps[index] ?? 0;
     return (
-      ms !== 0 && (
-        <li class="clock">
-          {exactDuration(Math.abs(ms))} {ms > 0 ? 'later' : 'earlier'}
-        </li>
+      ms >= (report.isClockManual ? 1 : MIN_JUMP_MS) && (
+        <li class="clock">{exactDuration(ms)} later</li>
       )
     );
   };
@@ -88,19 +87,17 @@ export function EventList({ finalGap, rows, ...props }: EventListProps) {
   );
 }
 
-/** The time before each row, and after the last, that no row accounts for. Fake timers do not tell when they move. */
-function jumpsOf(rows: readonly Row[], { endMs, startMs }: Report): number[] {
-  let [lastMs, coveredMs] = [startMs, startMs];
-  const jumpTo = (atMs: number) => (atMs < lastMs ? atMs - lastMs : Math.max(0, atMs - coveredMs));
+/** The time before each row, and after the last, that no step of a manual clock accounts for. */
+function jumpsOf(rows: readonly Row[], { endMs }: Report): number[] {
+  let reachedMs = 0;
   const jumps = rows.map(({ event }) => {
-    const jump = jumpTo(event.atMs);
-    const clockMs = (event.kind === 'note' && event.clockMs) || 0;
-    const reachedMs = (event.repeats?.untilMs ?? event.atMs) + clockMs;
-    coveredMs = jump < 0 || clockMs < 0 ? reachedMs : Math.max(coveredMs, reachedMs);
-    lastMs = event.atMs + Math.min(0, clockMs);
+    const jump = event.atMs - reachedMs;
+    const clockMs = Math.max(0, (event.kind === 'note' && event.clockMs) || 0);
+    const lastMs = (clockMs > 0 && event.repeats?.untilMs) || event.atMs;
+    reachedMs = Math.max(reachedMs, lastMs + clockMs);
     return jump;
   });
-  return [...jumps, jumpTo(endMs)];
+  return [...jumps, endMs - reachedMs];
 }
 
 function Gap({ size, unit }: { readonly size: number; readonly unit: string }) {
@@ -156,16 +153,8 @@ interface EventRowProps extends RowProps {
   readonly isCall?: boolean;
 }
 
-function EventRow({
-  event,
-  shortener,
-  isCall,
-  isTabStop,
-  onSelect,
-  report,
-  selected,
-}: EventRowProps) {
-  const cells = useMemo(() => <Cells {...{ event, shortener, report }} />, [event]);
+function EventRow({ event, shortener, isCall, isTabStop, onSelect, selected }: EventRowProps) {
+  const cells = useMemo(() => <Cells {...{ event, shortener }} />, [event]);
   return (
     <li class={isCall ? 'call' : ''}>
       <button
@@ -174,7 +163,7 @@ function EventRow({
         tabIndex={isTabStop ? 0 : -1}
         onClick={() => onSelect(event)}
       >
-        <span class="time">{!isCall && offsetText(event.atMs - report.startMs)}</span>
+        <span class="time">{!isCall && offsetText(event.atMs)}</span>
         {event.node && <span class="node">{!isCall && event.node}</span>}
         <span class="who">{event.kind === 'note' ? noteOrigin(event) : textOf(event.client)}</span>
         {cells}
@@ -183,12 +172,8 @@ function EventRow({
   );
 }
 
-function Cells({
-  event,
-  shortener,
-  report,
-}: Pick<EventRowProps, 'event' | 'shortener' | 'report'>) {
-  const repeats = event.repeats && <span class="tag">{repeatsText(event, report.startMs)}</span>;
+function Cells({ event, shortener }: Pick<EventRowProps, 'event' | 'shortener'>) {
+  const repeats = event.repeats && <span class="tag">{repeatsText(event)}</span>;
   if (event.kind === 'note') {
     const [key] = event.keys;
     return (
@@ -201,7 +186,6 @@ function Cells({
   const reply = replyOf(event).line.slice(0, MAX_LINE);
   if (event.kind === 'message') return <span class="code note message">received {reply}</span>;
   const hasFailed = isError(event) || callsOf(event).some(({ client }) => client === 'EXEC');
-  const expiry = event.hasWritten && !hasFailed ? expiryOf(event.words, event.atMs) : null;
   return (
     <>
       <span class="code request">
@@ -213,9 +197,7 @@ function Cells({
         {briefRequest(event, shortener).slice(0, MAX_LINE)}
       </span>
       <span class={`code reply ${hasFailed ? 'bad' : ''}`}>
-        {event.fault && <span class="tag fault">{event.fault}</span>}{' '}
-        {event.hasMissed && <span class="tag miss">miss</span>} {repeats} {reply}{' '}
-        {expiry !== null && <span class="tag">{expiryText(expiry)}</span>}
+        {event.fault && <span class="tag fault">{event.fault}</span>} {repeats} {reply}{' '}
         {Boolean(event.waitedMs) && (
           <span class="tag">after {exactDuration(event.waitedMs ?? 0, 2)}</span>
         )}

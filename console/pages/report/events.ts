@@ -95,13 +95,12 @@ function lineOf(value: ReplyValue | Push): string {
   return `{${[...value].map((pair) => pair.map(lineOf).join(': ')).join(', ')}}`;
 }
 
-/** @param maxParts - As for `exactDuration`. */
-export const offsetText = (ms: number, maxParts = 2): string =>
-  `${ms < 0 ? '−' : '+'}${exactDuration(Math.abs(ms), maxParts)}`;
+export const offsetText = (ms: number): string =>
+  `${ms < 0 ? '−' : '+'}${exactDuration(Math.abs(ms))}`;
 
 /** Empty for a row that stands for one event. */
-export function repeatsText({ atMs, repeats }: ReportEvent, startMs: number): string {
+export function repeatsText({ atMs, repeats }: ReportEvent): string {
   if (repeats === undefined) return '';
-  const until = repeats.untilMs === atMs ? '' : ` until ${offsetText(repeats.untilMs - startMs)}`;
+  const until = repeats.untilMs === atMs ? '' : ` until ${offsetText(repeats.untilMs)}`;
   return `${count(repeats.count)} times${until}`;
 }

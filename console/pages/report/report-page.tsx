@@ -10,8 +10,6 @@ import { KeysPage } from '../keys/keys-page.js';
 import { linkToEvents } from './rows.js';
 import { Timeline } from './timeline.js';
 
-const TABS = { timeline: 'Timeline', keys: 'Data at the end' };
-
 export function ReportPage({ report }: { report: Report }) {
   const [wanted = '', dbText, name, owner] = useRoute();
   const servers = useMemo(() => serversOf(report), []);
@@ -20,7 +18,8 @@ export function ReportPage({ report }: { report: Report }) {
     const linkToHistory = (db: number, name: string) => linkToEvents({ db, name, server });
     return Object.assign(new RecordedKeys(report, server), report.events && { linkToHistory });
   }, [server]);
-  const { endMs, events, failure, isClockManual, startMs, title } = report;
+  const { endMs, events, failure, isClockManual, isOfTest, title } = report;
+  const tabs = { timeline: 'Timeline', keys: `Data at the ${isOfTest ? 'first error' : 'end'}` };
   useEffect(() => {
     document.title = `${title} · valkey-ts`;
   }, []);
@@ -31,11 +30,10 @@ export function ReportPage({ report }: { report: Report }) {
     commands !== undefined && counted(commands, 'command'),
     report.droppedEvents > 0 && `${counted(report.droppedEvents, 'earlier event')} dropped`,
     counted(report.keys.length + report.droppedKeys, 'key'),
-    events &&
-      `${exactDuration(Math.abs(endMs - startMs), 2)}${isClockManual ? " on the test's clock" : ''}`,
+    events && `${exactDuration(endMs, 2)}${isClockManual ? " on the test's clock" : ''}`,
     `written ${new Date(report.writtenMs).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' })}`,
   ];
-  const tab = Object.hasOwn(TABS, wanted) ? wanted : 'timeline';
+  const tab = Object.hasOwn(tabs, wanted) ? wanted : 'timeline';
   const db = Number(dbText) || 0;
   const onlyKey = name === undefined ? null : { db, name, server: owner || undefined };
   // Once opened, the page of the data stays, with its filter.
@@ -43,7 +41,7 @@ export function ReportPage({ report }: { report: Report }) {
   if (tab === 'keys') keysRoute.current = { db, selected: name };
   return (
     <>
-      <TopBar tabs={<Tabs label="Pages" tabs={TABS} current={tab} />} />
+      <TopBar tabs={<Tabs label="Pages" tabs={tabs} current={tab} />} />
       <section class="verdict" aria-label="Result">
         <div>
           {failure !== null && <Badge tone="bad">failed</Badge>}

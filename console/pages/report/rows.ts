@@ -48,8 +48,8 @@ export function touches(event: ReportEvent, { db, name, server }: KeyName): bool
 export const normalized = (text: string): string => text.toLowerCase().replace(/\s+/g, ' ');
 
 /** The row without abbreviations, and then its request and reply without quotes and escapes. */
-export function searchTextOf(event: ReportEvent, { startMs }: Report): string {
-  return normalized([offsetText(event.atMs - startMs), event.node, ...partsOf(event)].join(' '));
+export function searchTextOf(event: ReportEvent): string {
+  return normalized([offsetText(event.atMs), event.node, ...partsOf(event)].join(' '));
 }
 
 function partsOf(event: ReportEvent): string[] {

@@ -1,14 +1,13 @@
-/** The first screen of a report: the keys that were read and the errors, above what happened, beside the details of one event. */
+/** The first screen of a report: the errors and the keys that were read, above what happened, beside the details of one event. */
 import { useMemo, useState } from 'preact/hooks';
 import { Bytes, Empty, Scroller } from '../../components/basics.js';
 import { linkTo } from '../../components/hooks.js';
-import { type Finding, findingsOf } from '../../data/findings.js';
 import type { KeyName, Report, ReportEvent } from '../../data/setup.js';
 import { KeyShortener } from '../../data/similar-keys.js';
 import { Details } from './details.js';
 import { Errors } from './errors.js';
 import { EventList } from './event-list.js';
-import { FactList } from './fact-list.js';
+import { Histories } from './histories.js';
 import {
   linkToEvents,
   normalized,
@@ -41,9 +40,8 @@ const ALL = linkTo('timeline');
 export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps) {
   const events = report.events ?? [];
   const shortener = useMemo(() => shortenerOf(report), []);
-  const findings = useMemo(() => (report.failure === null ? [] : findingsOf(report)), []);
   const [views, setViews] = useState<Readonly<Record<string, View>>>(() => ({
-    [ALL]: { text: '', selected: openingEvent(report, findings), hasDetail: false },
+    [ALL]: { text: '', selected: openingEvent(report), hasDetail: false },
   }));
   const [jumps, setJumps] = useState(0);
   const keyLink = onlyKey ? linkToEvents(onlyKey) : ALL;
@@ -53,7 +51,7 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
     setViews({ ...views, [link]: { ...view, ...changes } });
   const searchTexts = useMemo(() => new Map<ReportEvent, string>(), []);
   const contains = (event: ReportEvent, wanted: string) => {
-    if (!searchTexts.has(event)) searchTexts.set(event, searchTextOf(event, report));
+    if (!searchTexts.has(event)) searchTexts.set(event, searchTextOf(event));
     return searchTexts.get(event)?.includes(wanted) === true;
   };
   const { matches, ...found } = useMemo(() => {
@@ -69,21 +67,14 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
     setJumps(jumps + 1);
     change({ text: '', selected: event, hasDetail: true }, ALL);
   };
-  const onChoose = (finding: Finding) => {
-    const link = linkToEvents(finding.key);
-    if (finding.event) return onReveal(finding.event);
-    change({ text: '', selected: eventOf(finding, report), hasDetail: false }, link);
-    location.assign(link);
-  };
   const onBack = () => change({ hasDetail: false });
   if (isHidden) return null;
   return (
-    <main class="fill">
-      {' '}
+    <main class="fill column">
+      <Errors report={report} onReveal={onReveal} />
+      {report.failure !== null && <Histories histories={report.histories} shortener={shortener} />}
       <div class={`split timeline ${hasDetail ? 'has-detail' : ''}`}>
         <div class="list">
-          <FactList {...{ findings, onChoose, shortener }} />
-          <Errors report={report} onReveal={onReveal} />
           <div class="filters">
             <input
               type="search"
@@ -121,22 +112,15 @@ export function Timeline({ isHidden, onlyKey, onServer, report }: TimelineProps)
   );
 }
 
-function shortenerOf({ events, keys, reads }: Report): KeyShortener {
+function shortenerOf({ events, histories, keys }: Report): KeyShortener {
   const named = (events ?? []).flatMap(withCalls).flatMap((event) => event.keys);
-  return new KeyShortener([...named, ...[...keys, ...reads].map(({ name }) => name)]);
+  return new KeyShortener([...named, ...[...keys, ...histories].map(({ name }) => name)]);
 }
 
-/** The last row of the key, of those with the command that has read it. */
-function eventOf({ event, key, command }: Finding, { events }: Report): ReportEvent | undefined {
-  const isRead = (one: ReportEvent) =>
-    one.kind === 'command' && one.words[0] === command && touches(one, key);
-  return event ?? events?.flatMap(withCalls).findLast(isRead);
-}
-
-function openingEvent(report: Report, [first]: readonly Finding[]): ReportEvent | undefined {
+function openingEvent(report: Report): ReportEvent | undefined {
   const group = report.errors.find(({ isRoutine }) => !isRoutine);
   const firstError = group && occurrencesOf(report, group)[0];
   const commands = report.events?.filter(({ kind }) => kind === 'command') ?? [];
   const last = commands.findLast(({ keys }) => keys.length > 0) ?? commands.at(-1);
-  return firstError ?? (first && eventOf(first, report)) ?? last;
+  return firstError ?? last;
 }
