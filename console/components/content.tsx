@@ -1,9 +1,9 @@
 /** Shows bytes of any length: as text, JSON, hex or decoded, a part at a time, and saves them as a file. */
-import type { ComponentChildren as Children } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { type ComponentChildren as Children, createContext } from 'preact';
+import { useContext, useMemo, useState } from 'preact/hooks';
 import { decode } from '../data/decoding.js';
 import { size } from '../data/format.js';
-import { dateOfValue } from '../data/meanings.js';
+import { dateOfValue } from '../data/streams.js';
 import { arrayOfBytes, hexDump, indentedJson, looksBinary, textOf } from '../data/text.js';
 import { Bytes, Choice, Problem, Scroller } from './basics.js';
 
@@ -181,9 +181,11 @@ export function LongBytes({ name, of }: { of: string; name: string }) {
   );
 }
 
-/** The date of a value that looks like a timestamp. */
+/** What the user has asked to see numbers as. */
+export const Meaning = createContext('Numbers');
+
 export function DateOf({ value }: { value: string }) {
-  const date = dateOfValue(value);
+  const date = useContext(Meaning) === 'Dates' ? dateOfValue(value) : '';
   return date === '' ? null : <span class="date">{date}</span>;
 }
 

@@ -1,6 +1,6 @@
 /** Asks for the values of a change, shows the commands that it will run, and runs them. */
 import type { ComponentChildren as Children } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Change, Conflict } from '../data/changes.js';
 import {
   briefCommandText,
@@ -11,6 +11,7 @@ import {
   unescaped,
 } from '../data/text.js';
 import type { Write } from '../data/write.js';
+import { Bytes } from './basics.js';
 import { useWrite, WriteStatus } from './outcomes.js';
 
 export interface FormInput {
@@ -45,25 +46,44 @@ interface FormDialogProps {
 /** Sends the changes of a form. */
 function useSubmit(
   { apply, form, onChange }: FormDialogProps,
-  values: string[],
+  values: ReturnType<typeof useValues>,
   close: () => void,
 ) {
-  const last = useRef<{ change?: Change; values?: string; preview?: string }>({}).current;
+  const last = useRef<{ change?: Change; texts?: unknown; preview?: string; isResent?: boolean }>(
+    {},
+  ).current;
   const { start, write } = useWrite(({ state }) => {
     if (state === 'done') close();
-    if (state !== 'not done' && last.change) onChange(last.change, state === 'done');
+    if (last.change) onChange(last.change, state === 'done');
   });
   const submit = (change?: Change) => {
-    const preview = previewOf(() => change ?? form.plan(values));
-    return start(preview, async (write) => {
-      Object.assign(last, { preview, values: JSON.stringify(values) });
-      last.change = change ?? form.plan(values);
-      await apply(last.change, write);
+    const plan = () => change ?? form.plan(values.bytes());
+    const preview = previewOf(plan);
+    return start(preview, async (own) => {
+      Object.assign(last, { preview, texts: values.texts, isResent: write?.state === 'unknown' });
+      last.change = plan();
+      await apply(last.change, own);
     });
   };
-  const isSame = last.values === JSON.stringify(values);
-  const anyway = isSame && write?.error instanceof Conflict ? write.error.anyway : undefined;
-  return { anyway, last, submit, write };
+  const conflict = write?.error instanceof Conflict ? write.error : undefined;
+  const isInDoubt = conflict !== undefined && last.isResent;
+  return { conflict, isInDoubt, last, submit, write };
+}
+
+/** To plan the change of a longer text takes too long for each key. */
+const LONG_TEXT = 20_000;
+const TYPING_PAUSE_MS = 700;
+
+function usePreview({ plan }: Form, { bytes, texts }: ReturnType<typeof useValues>) {
+  const [late, setLate] = useState('…');
+  const isLong = Object.values(texts).some(({ length }) => length > LONG_TEXT);
+  const preview = () => previewOf(() => plan(bytes()));
+  useEffect(() => {
+    setLate('…');
+    const timer = isLong ? setTimeout(() => setLate(preview()), TYPING_PAUSE_MS) : undefined;
+    return () => clearTimeout(timer);
+  }, [texts]);
+  return isLong ? late : preview();
 }
 
 export function FormDialog(props: FormDialogProps) {
@@ -71,7 +91,9 @@ export function FormDialog(props: FormDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const values = useValues(form.inputs);
   const close = () => dialog.current?.close();
-  const { anyway, last, submit, write } = useSubmit(props, values.bytes, close);
+  const { conflict, isInDoubt, last, submit, write } = useSubmit(props, values, close);
+  const anyway = last.texts === values.texts ? conflict?.anyway : undefined;
+  const preview = usePreview(form, values);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const isUnknown = write?.state === 'unknown';
   // The dialog shows what it has sent, until the outcome is known.
@@ -89,7 +111,7 @@ export function FormDialog(props: FormDialogProps) {
           <Field
             key={input.label}
             input={input}
-            text={values.textOf(input)}
+            text={values.texts[input.label] ?? ''}
             isLocked={isLocked}
             onInput={values.set}
           />
@@ -111,9 +133,18 @@ export function FormDialog(props: FormDialogProps) {
           <span class="muted">
             {write?.state === 'sent' || isUnknown ? 'Was sent' : 'Will run'}
           </span>
-          <pre>{isLocked ? last.preview : previewOf(() => form.plan(values.bytes))}</pre>
+          <pre>{isLocked ? last.preview : preview}</pre>
         </div>
         <WriteStatus write={write} />
+        {isInDoubt && <p class="notice warn">Your own first attempt may be what has changed it.</p>}
+        {conflict?.anyway?.theirs !== undefined && (
+          <div class="preview">
+            <span class="muted">The server has now</span>
+            <pre>
+              <Bytes of={conflict.anyway.theirs} max={2000} multiline />
+            </pre>
+          </div>
+        )}
         <div class="tools">
           <button type="button" onClick={close}>
             {write?.state === 'sent' || isUnknown ? 'Close' : 'Cancel'}
@@ -148,10 +179,15 @@ function useValues(inputs: readonly FormInput[]) {
   });
   return {
     hasEscapes,
-    bytes: inputs.map(({ label }) => (hasEscapes ? unescaped : bytesOfText)(texts[label] ?? '')),
-    textOf: ({ label }: FormInput) => texts[label] ?? '',
+    texts,
+    bytes: () =>
+      inputs.map(({ label }) => (hasEscapes ? unescaped : bytesOfText)(texts[label] ?? '')),
     set: (label: string, text: string) => setTexts((old) => ({ ...old, [label]: text })),
-    toggleEscapes: () => setEscapes(!hasEscapes),
+    toggleEscapes() {
+      setEscapes(!hasEscapes);
+      // They stand for other bytes now.
+      setTexts({ ...texts });
+    },
   };
 }
 
@@ -171,7 +207,7 @@ function Field(props: {
     onInput: ({ currentTarget }: Event) =>
       props.onInput(input.label, (currentTarget as HTMLInputElement).value),
   };
-  const rows = Math.min(16, Math.max(3, text.split('\n').length, Math.ceil(text.length / 70)));
+  const rows = Math.min(16, Math.max(3, text.split('\n', 16).length, Math.ceil(text.length / 70)));
   const submitByKeys = (event: KeyboardEvent) => {
     if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
     (event.currentTarget as HTMLTextAreaElement).form?.requestSubmit();

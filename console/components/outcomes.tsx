@@ -1,7 +1,7 @@
 /** Shows how writes end: where they were started, or in a tray if the user has left that place meanwhile. */
 import { createContext } from 'preact';
 import { useContext, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { PartlyDone, Write } from '../data/write.js';
+import { AlreadyDone, PartlyDone, Write } from '../data/write.js';
 import { Problem, type Tone } from './basics.js';
 import { useRedraw } from './hooks.js';
 import { IconButton } from './icons.js';
@@ -80,7 +80,10 @@ function outcomeOf({ error, state }: Write): Outcome {
     checking: ['plain', 'Checking. Nothing has been changed yet.'],
     sent: ['plain', 'Sent, so it can no longer be cancelled. Waiting for the server.'],
     done: ['good', 'Done.'],
-    'not done': ['bad', `Not done. ${error?.message}`],
+    'not done':
+      error instanceof AlreadyDone
+        ? ['good', error.message]
+        : ['bad', `Not done. ${error?.message}`],
     unknown: ['warn', `${doubt} Check the data before you send it again. ${error?.message}`],
   };
   const [tone, text] = outcomes[state];
@@ -112,7 +115,8 @@ export function useWrite(onEnd: (write: Write) => void) {
 
 export function WriteStatus({ write }: { write: Write | null }) {
   if (write === null || write.state === 'done') return null;
-  if (write.state === 'not done') return <Problem error={write.error} />;
+  if (write.state === 'not done' && !(write.error instanceof AlreadyDone))
+    return <Problem error={write.error} />;
   const { text, tone } = outcomeOf(write);
   return (
     <p class={`notice ${tone}`} role={write.isRunning ? 'status' : 'alert'}>

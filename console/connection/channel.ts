@@ -35,6 +35,9 @@ const MAX_MESSAGE_BYTES = 1024 * 1024;
 export const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 10_000;
 
+/** The servers that have accepted this page. */
+const reached = new Set<string>();
+
 export class Channel {
   /** Resolves to the reply of HELLO. */
   readonly opened: Promise<ReplyValue>;
@@ -68,10 +71,11 @@ export class Channel {
   private greet(listener: ChannelListener, host: string): Promise<ReplyValue> {
     const timer = setTimeout(() => this.fail(new Outage(NO_ANSWER)), CONNECT_TIMEOUT_MS);
     // A browser does not tell a page why a WebSocket was rejected.
-    const unreachable = `Cannot connect to ${host}. The server is down, or rejects this page: see http-origins and tls-auth-clients.`;
+    const unreachable = `Cannot connect to ${host}. The server is down${reached.has(host) ? '' : ', or rejects this page: see http-origins and tls-auth-clients'}.`;
     return new Promise<ReplyValue>((resolve, reject) => {
       this.listener = {
         received: (value) => {
+          reached.add(host);
           if (value instanceof ReplyError) return this.fail(value);
           this.listener = listener;
           resolve(value as ReplyValue);

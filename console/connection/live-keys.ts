@@ -19,7 +19,7 @@ import { type Reading, readFacts, readValue } from '../data/values.js';
 import type { Write } from '../data/write.js';
 import { Outage } from './channel.js';
 import type { Databases, KeyQuery, LiveSource, ScanStep } from './key-source.js';
-import { SCAN_COUNT, type ServerNode, type Session } from './session.js';
+import { ofNode, SCAN_COUNT, type ServerNode, type Session } from './session.js';
 
 /** For a user who may not run INFO: the default of `databases`. */
 const USUAL_DATABASES = 16;
@@ -56,10 +56,12 @@ export class LiveKeys implements LiveSource {
     const { session } = this;
     await session.updateMembers();
     const { shards } = this;
+    let failure: Error | undefined;
     const infos = await Promise.all(
       shards.map(({ node }) =>
         node?.main.batch([['INFO', 'keyspace']]).catch((error) => {
           if (session.members.length === 0) throw error;
+          failure = ofNode(node, error);
         }),
       ),
     );
@@ -79,22 +81,32 @@ export class LiveKeys implements LiveSource {
       session.members.length === 0
         ? session.addressOf(session.home)
         : `${some}the cluster's ${counted(shards.length, 'primary')}`;
-    return { sizes, place, gap: this.gapOf(missing), scan: (query) => scan(nodes, query) };
+    return { sizes, place, gap: this.gapOf(missing, failure), scan: (query) => scan(nodes, query) };
   }
 
   /** @param missing - The addresses of the primaries that could not be reached. */
-  private gapOf(missing: readonly string[]): string {
-    const { consolesError, home, members, membersError } = this.session;
+  private gapOf(missing: readonly string[], failure: Error | undefined): string {
+    const { home, members, membersError } = this.session;
     if (membersError && members.length === 0) {
       return `Only the keys of ${this.session.addressOf(home)} are shown. The other nodes of the cluster are not known: ${membersError.message}`;
     }
     if (missing.length === 0) {
       return membersError ? `The keys of new nodes may be missing: ${membersError.message}` : '';
     }
-    const reason =
-      consolesError?.message ??
-      'A node must be up, and its console must be listed in http-origins.';
+    const reason = failure?.message ?? this.whyUnknown;
     return `The keys of ${counted(missing.length, 'primary')} are not shown: ${missing.join(', ')}. ${reason}`;
+  }
+
+  /** Why the page has no console for a primary. */
+  private get whyUnknown(): string {
+    const { consolesError, members } = this.session;
+    const failed = members.find(
+      ({ flags, slots }) => slots.length > 0 && /fail\b/.test(`${flags}`),
+    );
+    if (failed !== undefined) return `The node ${failed.address} has failed.`;
+    return (
+      consolesError?.message ?? 'A node must be up, and its console must be listed in http-origins.'
+    );
   }
 
   async types(db: number, keys: readonly string[]): Promise<(string | null)[]> {
@@ -172,7 +184,7 @@ export class LiveKeys implements LiveSource {
     let [node, isAsking] = [this.nodeFor(key), false];
     for (let left = MAX_REDIRECTS; ; left--) {
       try {
-        if (node === undefined) throw new Outage(NO_CONSOLE);
+        if (node === undefined) throw new Outage(`${NO_CONSOLE} ${this.whyUnknown}`);
         const reading = isAsking ? asking(begin(node)) : begin(node);
         return await node[isWrite ? 'writes' : via].run(reading, db, isWrite);
       } catch (error) {
@@ -185,14 +197,16 @@ export class LiveKeys implements LiveSource {
           ? await session.nodeAt(error.message.split(' ')[2])
           : this.nodeFor(key);
         if (node === undefined || (node === old && !isRedirect(error))) {
-          throw isRedirect(error) ? new Error(`${NO_CONSOLE} ${error.message}`) : error;
+          throw isRedirect(error)
+            ? new Error(`${NO_CONSOLE} ${this.whyUnknown} ${error.message}`)
+            : error;
         }
       }
     }
   }
 }
 
-const NO_CONSOLE = 'The node of this key has no console that this page knows.';
+const NO_CONSOLE = 'The page cannot reach the node of this key.';
 
 async function* scan(
   nodes: readonly ServerNode[],

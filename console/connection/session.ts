@@ -82,6 +82,12 @@ export class ServerNode implements Target {
   }
 }
 
+/** Says which node has rejected the login, and where to sign in to it. */
+export function ofNode({ origin }: ServerNode, error: Error): Error {
+  if (!hasCode(error, 'WRONGPASS', 'NOAUTH')) return error;
+  return new Error(`One node has another password or user. Sign in at its own console, ${origin}.`);
+}
+
 export const pause = (ms: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
 
 /** A node that hangs must not hold up what the others can tell. */
@@ -163,7 +169,10 @@ export class Session {
     const ask = async (node: ServerNode) => {
       node.id = `${await node.main.call('CLUSTER', 'MYID')}`;
     };
-    const all = Promise.all(this.nodes.map((node) => ask(node).catch(errorIn))).then((errors) => {
+    const asked = this.nodes.map((node) =>
+      ask(node).catch((error) => errorIn(error) && ofNode(node, error)),
+    );
+    const all = Promise.all(asked).then((errors) => {
       this.consolesError = errors.find((error) => error !== undefined);
       this.identifying = null;
     });

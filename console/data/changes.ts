@@ -7,7 +7,7 @@
 import { ReplyError } from '../../protocol/reply-decoder.js';
 import { type CommandWords, hasCode, listOf, type Reply, withoutErrors } from './replies.js';
 import { type Reading, scoreText } from './values.js';
-import { PartlyDone, type Write } from './write.js';
+import { AlreadyDone, PartlyDone, type Write } from './write.js';
 
 export interface Change {
   /** Empty for a change of the server itself. */
@@ -19,12 +19,18 @@ export interface Change {
   readonly conflict?: string;
   /** For a request that drops the key's time to live, which is then set again. */
   readonly restoresTtl?: boolean;
+  /** For an edit: the requests that read what it changes, each with its reply once the edit has run. */
+  readonly results?: readonly ExpectedReply[];
+  /** Plans the edit again, for other replies to those requests. */
+  readonly over?: (replies: readonly string[]) => Change;
 }
 
 /** The data is not as a change expects it. */
 export class Conflict extends Error {
-  /** What the user may choose to do nevertheless, and the text of its button. */
-  readonly anyway: { readonly action: string; readonly change: Change } | undefined;
+  /** What the user may choose to do nevertheless, the text of its button, and the value that it would replace. */
+  readonly anyway:
+    | { readonly action: string; readonly change: Change; readonly theirs?: string }
+    | undefined;
 
   constructor(message: string, anyway?: Conflict['anyway']) {
     super(message);
@@ -35,6 +41,9 @@ export class Conflict extends Error {
 /** A request, the reply that it must still get, and the error if that is not the guard's. */
 export type ExpectedReply = readonly [request: CommandWords, reply: string, conflict?: Conflict];
 
+/** A request that reads what an edit changes, with its reply before and after that. */
+export type Edited = readonly [request: CommandWords, before: string, after: string];
+
 /** A condition that must hold when a change is sent: expected replies, or a function that reads the data. */
 type Precondition = { readonly conflict: Conflict } & (
   | { readonly checks: readonly ExpectedReply[] }
@@ -43,6 +52,25 @@ type Precondition = { readonly conflict: Conflict } & (
 
 /** @throws {Error} When it is rejected, or conflicts with another client's change. */
 export function* applyChange(change: Change, write: Write): Reading<void> {
+  try {
+    yield* send(change, write);
+  } catch (error) {
+    const { over, results } = change;
+    if (!(error instanceof Conflict) || results === undefined) throw error;
+    const replies = yield results.map(([request]) => request);
+    const differing = results.flatMap(([, wanted], i) => (isSame(replies[i], wanted) ? [] : i));
+    if (differing.length === 0) throw new AlreadyDone();
+    const now = replies.map(textIn);
+    if (over === undefined || !now.every((text) => text !== null)) throw error;
+    throw new Conflict('This has changed since the page read it, so your value was not saved.', {
+      action: 'Save anyway',
+      change: over(now),
+      theirs: differing.map((i) => now[i]).join('\n'),
+    });
+  }
+}
+
+function* send(change: Change, write: Write): Reading<void> {
   const { conflict, guard, requests } = change;
   if (requests.length === 0 && guard === undefined) return;
   const all = yield* guard === undefined ? write.send(requests) : guarded(change, guard, write);
@@ -109,10 +137,13 @@ function* watched(change: Change, guard: Precondition, write: Write): Reading<Re
   return Array.isArray(results) ? results : null;
 }
 
-function isSame(reply: Reply | undefined, expected: string): boolean {
-  const value = [reply].flat(2)[0] ?? null;
-  return value !== null && (typeof value === 'number' ? scoreText(value) : value) === expected;
+function textIn(reply: Reply | undefined): string | null {
+  const [value] = [reply].flat(2);
+  return typeof value === 'number' ? scoreText(value) : typeof value === 'string' ? value : null;
 }
+
+const isSame = (reply: Reply | undefined, expected: string): boolean =>
+  textIn(reply) === expected || (expected !== '' && reply === Number(expected));
 
 /**
  * ARGV has whether to restore the TTL, the number of checks, their replies, and then checks and requests after their

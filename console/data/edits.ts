@@ -1,6 +1,6 @@
 /** What each type of value is called, and the requests that change it. */
-import { type Change, Conflict, type ExpectedReply } from './changes.js';
-import { memberChanges } from './json-edits.js';
+import { type Change, Conflict, type Edited, type ExpectedReply } from './changes.js';
+import { compactJson, memberChanges } from './json-edits.js';
 import type { CommandWords } from './replies.js';
 import { textOf, wordsOf } from './text.js';
 import {
@@ -43,8 +43,7 @@ export interface EditableKind extends KeyKind {
   remove?(key: string, row: Row): Change;
 }
 
-const CHANGED =
-  'Somebody else has changed this meanwhile, or it has expired, so nothing was done. Reload it first.';
+const CHANGED = 'This has changed since the page read it, or it has expired, so nothing was done.';
 const GONE = 'The key has expired or was deleted, so nothing was added.';
 /** A list has no command that removes by index: the element is replaced by this, which is then removed. */
 const REMOVED = '\0removed in the console\0';
@@ -60,16 +59,33 @@ const guarded = (
   guard: { checks: [[request, reply]], conflict: new Conflict(conflict) },
 });
 
+/** @param plan - Returns a change that runs only if these checks hold. */
+function edited(parts: readonly Edited[], plan: (checks: ExpectedReply[]) => Change): Change {
+  return {
+    ...plan(parts.map(([request, before]) => [request, before])),
+    results: parts.map(([request, , after]) => [request, after]),
+    over: (now) =>
+      edited(
+        parts.map(([request, , after], i) => [request, `${now[i]}`, after]),
+        plan,
+      ),
+  };
+}
+
+const guardedEdit = (change: Change, ...parts: Edited[]): Change =>
+  edited(parts, (checks) => ({ ...change, guard: { checks, conflict: new Conflict(CHANGED) } }));
+
 const STRING: EditableKind = {
   label: 'string',
   unit: 'byte',
   columns: [],
   inputs: ['Value'],
   add: (key, inputs) => one(key, 'SET', key, ...inputs),
-  edit: (key, { cells: [old = ''] }, text) => ({
-    ...one(key, 'SET', key, text, 'IFEQ', old, 'KEEPTTL'),
-    conflict: CHANGED,
-  }),
+  edit: (key, { cells: [old = ''] }, text) =>
+    edited([[['GET', key], old, text]], ([check]) => ({
+      ...one(key, 'SET', key, text, 'IFEQ', `${check?.[1]}`, 'KEEPTTL'),
+      conflict: CHANGED,
+    })),
 };
 
 const HASH: EditableKind = {
@@ -83,7 +99,7 @@ const HASH: EditableKind = {
   edit(key, { cells: [field = '', old = ''] }, text) {
     // FXX, because WATCH does not notice that the field expires.
     const change = one(key, 'HSETEX', key, 'FXX', 'KEEPTTL', 'FIELDS', 1, field, text);
-    return guarded({ ...change, conflict: CHANGED }, ['HGET', key, field], old);
+    return guardedEdit({ ...change, conflict: CHANGED }, [['HGET', key, field], old, text]);
   },
   remove: (key, { cells: [field = '', old = ''], hiddenBytes }) =>
     hiddenBytes
@@ -99,7 +115,7 @@ const LIST: EditableKind = {
   add: (key, inputs) => one(key, 'RPUSH', key, ...inputs),
   editedCell: 1,
   edit: (key, { cells: [index = '', old = ''] }, text) =>
-    guarded(one(key, 'LSET', key, index, text), ['LINDEX', key, index], old),
+    guardedEdit(one(key, 'LSET', key, index, text), [['LINDEX', key, index], old, text]),
   remove(key, { cells: [index = '', old = ''] }) {
     const requests = [
       ['LSET', key, index, REMOVED],
@@ -131,7 +147,8 @@ const SET: EditableKind = {
       change,
     });
     const checks: ExpectedReply[] = [isMember, [['SISMEMBER', key, text], '0', exists]];
-    return { key, requests, guard: { checks, conflict: new Conflict(CHANGED) } };
+    const results = checks.map(([request], i): ExpectedReply => [request, `${i}`]);
+    return { key, requests, results, guard: { checks, conflict: new Conflict(CHANGED) } };
   },
   remove: (key, { cells }) => one(key, 'SREM', key, ...cells),
 };
@@ -148,7 +165,7 @@ const SORTED_SET: EditableKind = {
   }),
   editedCell: 0,
   edit: (key, { cells: [old = '', member = ''] }, score) =>
-    guarded(one(key, 'ZADD', key, score, member), ['ZSCORE', key, member], old),
+    guardedEdit(one(key, 'ZADD', key, score, member), [['ZSCORE', key, member], old, score]),
   remove: (key, { cells: [old = '', member = ''] }) =>
     guarded(one(key, 'ZREM', key, member), ['ZSCORE', key, member], old),
 };
@@ -177,11 +194,11 @@ const PATH_HASH: EditableKind = {
   }),
   editedCell: 2,
   edit: (key, { cells: [path = '', field = '', old = ''] }, text) =>
-    guarded(
-      one(key, 'PHSET', key, path, 'FIELDS', 1, field, text),
+    guardedEdit(one(key, 'PHSET', key, path, 'FIELDS', 1, field, text), [
       ['PHGET', key, path, field],
       old,
-    ),
+      text,
+    ]),
   remove: (key, { cells: [path = '', field = '', old = ''] }) =>
     guarded(one(key, 'PHDEL', key, path, field), ['PHGET', key, path, field], old),
 };
@@ -193,11 +210,15 @@ const DOCUMENT: EditableKind = {
   inputs: ['Document'],
   add: (key, inputs) => one(key, 'JSON.SET', key, '$', ...inputs),
   edit(key, { cells: [old = ''] }, text) {
-    const { checks, requests } = memberChanges(key, old, text) ?? {};
-    if (checks && requests)
-      return { key, requests, guard: { checks, conflict: new Conflict(CHANGED) } };
-    const whole = guarded(one(key, 'JSON.SET', key, '$', text), ['JSON.GET', key], old);
-    return { ...whole, restoresTtl: true };
+    const next = compactJson(text);
+    const steps = memberChanges(key, old, next);
+    if (steps !== null)
+      return guardedEdit(
+        { key, requests: steps.map(({ request }) => request) },
+        ...steps.flatMap(({ parts }) => parts),
+      );
+    const whole = { ...one(key, 'JSON.SET', key, '$', text), restoresTtl: true };
+    return guardedEdit(whole, [['JSON.GET', key], old, next]);
   },
 };
 
@@ -256,7 +277,7 @@ export function deleteKey(key: string, shown?: Shown): Change {
   const change = one(key, 'UNLINK', key);
   if (shown === undefined) return change;
   const conflict = new Conflict(
-    'Somebody else has changed this key meanwhile, so it was not deleted.',
+    'This key has changed since the page read it, so it was not deleted.',
     { action: 'Delete anyway', change },
   );
   return { ...change, guard: { conflict, holds: () => isUnchanged(key, shown) } };
@@ -286,7 +307,7 @@ export function expireKey(
     ? one(key, 'PERSIST', key)
     : { ...one(key, 'PEXPIRE', key, ms), conflict: gone };
   const renewed = new Conflict(
-    'Somebody else has changed the expiry meanwhile, so nothing was saved.',
+    'The expiry has changed since the page read it, so nothing was saved.',
     {
       action: 'Save anyway',
       change: guarded(plain, ['TYPE', key], type, gone),

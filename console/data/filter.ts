@@ -74,3 +74,12 @@ export function filterOf(text: string): ScanFilter {
       name === raw || name === bytes || isShownAs(name, (shown) => shown === text),
   };
 }
+
+/** Compares as a browser shows text: a run of white space is one blank. */
+export const normalized = (text: string): string => text.toLowerCase().replace(/\s+/g, ' ');
+
+/** The rows whose cells, one after the other, show this text. */
+export function rowsShowing(rows: readonly string[][], text: string): string[][] {
+  const wanted = normalized(text.trim());
+  return rows.filter((cells) => normalized(cells.join(' ')).includes(wanted));
+}

@@ -1,5 +1,5 @@
 /** Turns the edit of a JSON document into changes of its members, so that other clients may change the rest. */
-import type { ExpectedReply } from './changes.js';
+import type { Edited } from './changes.js';
 import type { CommandWords } from './replies.js';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
@@ -26,7 +26,7 @@ function membersOf(json: string): Map<string, string> | null {
 
 interface Step {
   readonly request: CommandWords;
-  readonly checks: readonly ExpectedReply[];
+  readonly parts: readonly Edited[];
 }
 
 function stepsAt(
@@ -45,27 +45,25 @@ function stepsAt(
   if (!keepsOrder || !arePlain || changed.length > MAX_CHANGES) return null;
   return changed.flatMap((name) => {
     const [at, was, is] = [`${path}[${name}]`, before.get(name), after.get(name)];
-    const checks: ExpectedReply[] = [[['JSON.GET', key, at], `[${was ?? ''}]`]];
-    if (was === undefined) checks.push([['JSON.TYPE', key, path], 'object']);
+    const parts: Edited[] = [[['JSON.GET', key, at], `[${was ?? ''}]`, `[${is ?? ''}]`]];
+    if (was === undefined) parts.push([['JSON.TYPE', key, path], 'object', 'object']);
     const request = is === undefined ? ['JSON.DEL', key, at] : ['JSON.SET', key, at, is];
-    return (was && is && stepsAt(key, at, was, is, depth + 1)) || [{ request, checks }];
+    return (was && is && stepsAt(key, at, was, is, depth + 1)) || [{ request, parts }];
   });
 }
 
-/**
- * @param old - As JSON.GET gave it.
- * @returns Null if the document must be replaced whole, as when it is no object, or the text is no JSON.
- */
-export function memberChanges(key: string, old: string, text: string) {
+/** Without the white space between tokens. Empty if the text is no JSON. */
+export function compactJson(text: string): string {
   try {
     JSON.parse(text);
   } catch {
-    return null;
+    return '';
   }
-  const steps = stepsAt(key, '$', old, text.match(TOKEN)?.join('') ?? '', 0);
-  if (steps === null || steps.length === 0) return null;
-  return {
-    requests: steps.map(({ request }) => request),
-    checks: steps.flatMap(({ checks }) => checks),
-  };
+  return text.match(TOKEN)?.join('') ?? '';
+}
+
+/** Takes compact texts. @returns Null if the document must be replaced whole, as when it is no object. */
+export function memberChanges(key: string, old: string, next: string): Step[] | null {
+  const steps = stepsAt(key, '$', old, next, 0);
+  return steps?.length ? steps : null;
 }

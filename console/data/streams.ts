@@ -1,5 +1,5 @@
 /** The consumer groups of a stream. */
-import { fieldsOf, listOf, type Reply, withoutErrors } from './replies.js';
+import { fieldsOf, listOf, type Reply, stringsOf, withoutErrors } from './replies.js';
 import type { Reading } from './values.js';
 
 export interface GroupInfo {
@@ -9,6 +9,8 @@ export interface GroupInfo {
   /** Entries that it has not read; NaN where the server cannot tell. */
   readonly lag: number;
   readonly lastId: string;
+  /** The ID of its oldest pending entry; empty without one. */
+  readonly oldest: string;
 }
 
 export interface ConsumerInfo {
@@ -28,18 +30,26 @@ export interface PendingEntryInfo {
 
 const mapsOf = (reply: Reply | undefined) => listOf(reply).map(fieldsOf);
 
-function groupsOf(reply: Reply | undefined): GroupInfo[] {
-  return mapsOf(reply).map((group) => ({
+/** The group with the oldest pending entry comes first. Of those without one, the group with the most lag. */
+export function* readGroups(key: string): Reading<GroupInfo[]> {
+  const groups = mapsOf(withoutErrors(yield [['XINFO', 'GROUPS', key]])[0]);
+  const summaries = yield groups.map(({ name }) => ['XPENDING', key, `${name}`]);
+  const infos = groups.map((group, i) => ({
     name: `${group.name}`,
     consumers: Number(group.consumers),
     pending: Number(group.pending),
     lag: Number(group.lag ?? Number.NaN),
     lastId: `${group['last-delivered-id']}`,
+    oldest: `${listOf(summaries[i])[1] ?? ''}`,
   }));
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  return infos.sort((a, b) => compare(a.oldest || 'none', b.oldest || 'none') || b.lag - a.lag);
 }
 
-export function* readGroups(key: string): Reading<GroupInfo[]> {
-  return groupsOf(withoutErrors(yield [['XINFO', 'GROUPS', key]])[0]);
+/** Null if it has been deleted. */
+export function* readEntry(key: string, id: string): Reading<string[] | null> {
+  const [entry] = listOf(withoutErrors(yield [['XRANGE', key, id, id]])[0]);
+  return entry ? stringsOf(listOf(entry)[1]) : null;
 }
 
 /** The consumers of a group, and its `count` oldest pending entries: those of `chosen` if it exists, otherwise all. */
@@ -81,4 +91,10 @@ export function dateOfId(id: string): string {
   const ms = Number(id.split('-')[0]);
   const date = ms >= FIRST_TIME_MS ? new Date(ms).toJSON() : null;
   return date?.replace('T', ' ').replace('Z', ' UTC') ?? '';
+}
+
+/** Reads a number as Unix time in seconds, milliseconds, microseconds or nanoseconds, whichever has that many digits. */
+export function dateOfValue(value: string): string {
+  const isTime = /^\d{10}(\d{3}){0,3}(\.\d+)?$/.test(value);
+  return isTime ? dateOfId(value.replace('.', '').padEnd(13, '0').slice(0, 13)) : '';
 }

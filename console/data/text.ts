@@ -55,11 +55,11 @@ export function runsOf(bytes: string, isMultiline = false): string[] {
   };
   let at = 0;
   for (const { 0: found, index } of bytes.matchAll(UNUSUAL)) {
+    if (isMultiline && (found === '\n' || found === '\t')) continue;
     add(bytes.slice(at, index), false);
     at = index + found.length;
     const text = found.length > 1 ? utf8Text(arrayOfBytes(found)) : found;
-    const isLayout = isMultiline && (found === '\n' || found === '\t');
-    const isReadable = found.length > 1 ? !INVISIBLE.test(text) : isLayout;
+    const isReadable = found.length > 1 && !INVISIBLE.test(text);
     add(isReadable ? text : escapeAll(found), !isReadable);
   }
   add(bytes.slice(at), false);

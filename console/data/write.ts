@@ -5,6 +5,11 @@ import type { Reading } from './values.js';
 /** Some requests of a write have run, and others have failed. */
 export class PartlyDone extends Error {}
 
+/** The data is what a write would have made of it. */
+export class AlreadyDone extends Error {
+  override readonly message = 'Your value is stored already, so an earlier save has run.';
+}
+
 export class Write {
   /** While it is `checking`, no request that changes data is under way. */
   state: 'checking' | 'sent' | 'done' | 'not done' | 'unknown' = 'checking';

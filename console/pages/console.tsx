@@ -9,7 +9,7 @@ import { Icon } from '../components/icons.js';
 import { Tray, TrayContext, TrayView } from '../components/outcomes.js';
 import type { ConsoleLogin } from '../connection/channel.js';
 import { LiveKeys } from '../connection/live-keys.js';
-import { type ServerNode, Session } from '../connection/session.js';
+import { ofNode, type ServerNode, Session } from '../connection/session.js';
 import type { TabStore } from '../connection/tab-store.js';
 import { hasCode } from '../data/replies.js';
 import { textOf } from '../data/text.js';
@@ -103,6 +103,9 @@ function Pages({ onLogin, onSignOut, session, store, writes }: PagesProps) {
   const error = usePolling(session, node, ({ message }) =>
     onSignOut(new Error(`The server no longer accepts this login. ${message}`)),
   );
+  const others = session.members.flatMap(({ flags, id }) =>
+    id === node.id || flags.includes('fail') ? [] : (session.nodeOf(id) ?? []),
+  );
   const tabs = session.mode === 'sentinel' ? OF_SENTINEL : PAGES;
   const page = Object.keys(tabs).find((id) => id === wanted) ?? 'overview';
   useEffect(() => {
@@ -127,6 +130,16 @@ function Pages({ onLogin, onSignOut, session, store, writes }: PagesProps) {
           <span>{textOf(session.user)}</span>
         </button>
       </TopBar>
+      {error && !hasCode(error, 'NOPERM') && others.length > 0 && (
+        <nav class="notice warn" aria-label="Other nodes">
+          {session.addressOf(node)}: {ofNode(node, error).message} Choose another node:{' '}
+          {others.map((one) => (
+            <button type="button" class="link" onClick={() => setNode(one)}>
+              {session.addressOf(one)}
+            </button>
+          ))}
+        </nav>
+      )}
       <Fragment key={logins}>
         {page === 'overview' && <Overview key={node.origin} node={node} error={error} />}
         {page === 'keys' && <KeysPage {...place} source={keys} />}

@@ -19,8 +19,9 @@ export const CUT_BYTES = 32;
 const GZIP = '\x1f\x8b\x08';
 /** The first byte of a map or an array, which the page decodes. */
 const MESSAGE_PACK = /^[\x80-\x9f\xdc-\xdf]/;
-/** In base64, a shorter value would match by chance. */
+/** The base64 of a shorter value would match by chance, so texts are decoded to find it. */
 const MIN_ENCODED_BYTES = 6;
+const BASE64 = /(?<![a-zA-Z\d+/])(?=[a-zA-Z\d+/]{4})[a-z\d+/]*[A-Z][a-zA-Z\d+/]*/g;
 
 /** A value of more words may be a passphrase. */
 const MAX_NAME_WORDS = 2;
@@ -43,6 +44,7 @@ export class Redactor {
   private readonly judged = new Map<string, Wording>();
   private readonly project: string;
   private isTitle = false;
+  private hasShortSecret = false;
 
   /** @param project - Its directory, which may have a generated name. */
   constructor(secrets: Iterable<Secret>, project = '') {
@@ -50,6 +52,7 @@ export class Redactor {
     for (const [secret, origin, isCertain] of secrets) {
       if (!this.origins.has(secret)) this.origins.set(secret, origin);
       else if (!isCertain) continue;
+      this.hasShortSecret ||= secret.length < MIN_ENCODED_BYTES;
       for (const form of formsOf(secret)) {
         this.index.add(form, origin);
         this.values.set(form, isCertain || this.values.get(form) === true);
@@ -129,6 +132,7 @@ export class Redactor {
     if (gzipAt >= 0) unnamed.push([gzipAt, text.length]);
     const matches = this.findKnown(text, hasWords, isCut).concat(
       escaped,
+      this.hasShortSecret ? this.findInBase64(text) : [],
       unnamed.map(([from, to]): Match => [from, to, '']),
     );
     const merged: Match[] = [];
@@ -141,6 +145,14 @@ export class Redactor {
       }
     }
     return merged;
+  }
+
+  private findInBase64(text: string): Match[] {
+    return [...text.matchAll(BASE64)].flatMap(({ 0: run, index }): Match[] => {
+      const decoded = Buffer.from(run, 'base64').toString('latin1');
+      const [found] = /^[\s!-~]+$/.test(decoded) ? this.findKnown(decoded, true, false) : [];
+      return found ? [[index, index + run.length, found[2]]] : [];
+    });
   }
 
   private findKnown(text: string, hasWords: boolean, isCut: boolean): Match[] {

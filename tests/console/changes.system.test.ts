@@ -30,11 +30,12 @@ t.test('a change undoes nothing of another client, and revives no key', WITH_BRO
   await shows(page, 'dialog', /Time to live/);
   await call('EXPIRE', 'user', 900);
   await save(page, '60');
-  await shows(page, 'dialog', /Somebody else/);
+  await shows(page, 'dialog', /since the page read it/);
   await press(page, 'Cancel');
   await press(page, 'Delete');
+  await call('HSET', 'user', 'name', 'Edith');
   await page.locator('dialog .danger').click();
-  await shows(page, 'dialog', /changed this key meanwhile, so it was not deleted/);
+  await shows(page, 'dialog', /since the page read it, so it was not deleted/);
   t.equal(await call('TTL', 'user'), 900);
   await press(page, 'Delete anyway');
   await shows(page, '.detail', /No key selected/);

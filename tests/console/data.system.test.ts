@@ -204,7 +204,10 @@ for (const [type, inputs, edited, interference] of EDITS) {
     // At the last moment: after the check, if there is one.
     const pending = [interference];
     const interfere = ([[name]]) => /MULTI|^SET/.test(name) && pending[0] && call(...pending.pop());
-    await t.rejects(run(applyChange(kind.edit('k', seen, '5')), interfere), /Somebody else/);
+    await t.rejects(
+      run(applyChange(kind.edit('k', seen, '5')), interfere),
+      /since the page read it/,
+    );
   });
 }
 
@@ -227,7 +230,7 @@ for (const [type, inputs, edited, interference] of EDITS.slice(1)) {
     const late = (requests) =>
       requests[0][0] === 'EVAL' ? call(...interference) : touch(requests);
     for (const change of changes.filter(Boolean)) {
-      await t.rejects(run(applyChange(change), late), /Somebody else/);
+      await t.rejects(run(applyChange(change), late), /since the page read it/);
     }
 
     await call('DEL', 'k');
@@ -266,7 +269,7 @@ t.test('an edit of a document gives the typed text, beside changes of other memb
     await call('JSON.GET', 'k'),
     '{"user":{"name":"Eve","visits":2,"y":0},"id":12345678901234567}',
   );
-  await t.rejects(edit(old, old.replace('"visits":1', '"visits":5')), /Somebody else/);
+  await t.rejects(edit(old, old.replace('"visits":1', '"visits":5')), /since the page read it/);
 });
 
 t.test('a key is deleted only as it was shown', async (t) => {

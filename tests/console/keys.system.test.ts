@@ -79,7 +79,7 @@ t.test('keys of each type are created, edited and removed', WITH_BROWSER, async 
   await press(page, 'Edit g');
   await call('HSET', 'a:b', 'g', 'theirs');
   await press(page, 'Save');
-  await shows(page, 'dialog', /Somebody else has changed this/);
+  await shows(page, 'dialog', /since the page read it/);
   await page.keyboard.press('Escape');
   await press(page, 'Reload the key');
   await shows(page, '.key-view', /g theirs/);

@@ -116,9 +116,17 @@ t.test('a write whose reply is lost is reported as unknown', WITH_BROWSER, async
   await press(page, 'Close');
   await shows(page, 'tbody', /^0 a 1 b$/);
 
+  await press(page, 'Edit 1');
+  await page.locator('textarea').fill('c');
+  proxy.cutAt = /\*1\r\n\+OK\r\n$/;
+  await press(page, 'Save');
+  await press(page, 'Send again');
+  await shows(page, 'dialog', /Your value is stored already, so an earlier save has run/);
+  await press(page, 'Cancel');
+
   await startDeletion(page, () => Object.assign(proxy, { cutAt: /(:1\r\n){3}/ }));
   await shows(page, 'dialog', /Deleted 0 of 600 keys. 500 more keys got no reply, and may have/);
-  t.strictSame(await call('LRANGE', 'jobs', 0, -1), ['a', 'b']);
+  t.strictSame(await call('LRANGE', 'jobs', 0, -1), ['a', 'c']);
 });
 
 t.test('a write that is held up shows its progress, and how it ends', WITH_BROWSER, async (t) => {

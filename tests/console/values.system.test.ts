@@ -81,18 +81,16 @@ t.test('long values can be read to their end, and saved', WITH_BROWSER, async (t
   t.ok(large.equals(await saved(page, 'Save as file')));
 });
 
-t.test('gzip, MessagePack and geohashes are decoded, and stay text', WITH_BROWSER, async (t) => {
+t.test('gzip and MessagePack are decoded, and stay text', WITH_BROWSER, async (t) => {
   const { call, page } = await openConsole(t);
   const html = '<img src=x onerror=alert(1)>';
   const packed = Buffer.from(encode({ [html]: [1, html] }));
   await call('MSET', 'both', gzipSync(packed), 'bomb', gzipSync(Buffer.alloc(80 * 2 ** 20, 'a ')));
   await call('RPUSH', 'list', gzipSync(html), packed);
-  await call('GEOADD', 'cities', 13.361389, 38.115556, 'Palermo');
   const pages = {
     both: /gzip \+ MessagePack .*\{ "<img.*>": \[ 1, "<img.*>" \] \}$/,
     list: /0 gzip <img.*> more 1 MessagePack \{ "<img/,
     bomb: /larger than the console decodes.* a a .* of 8 MiB are shown/,
-    cities: /3479099956230698 13.361389, 38.115556 Palermo/,
   };
   for (const [key, text] of Object.entries(pages)) {
     await goTo(page, `#keys/0/${key}`);
@@ -244,23 +242,33 @@ t.test(
   },
 );
 
-t.test('timestamps have dates, and looking causes no warning', WITH_BROWSER, async (t) => {
-  const warnings = [];
-  const { call, page } = await openConsole(t, {
-    modules: [],
-    onWarning: (text) => warnings.push(text),
-  });
-  const ms = Date.UTC(2027, 0, 5, 1, 2, 3, 450);
-  await call('SET', 'string', `${ms / 1000}`);
-  await call('HSET', 'hash', 'at', ms, 'count', 12_345);
-  await call('RPUSH', 'list', `${ms}000000`, 4_155_550_100);
-  await call('XADD', 'stream', '1', 'at', `${ms}000`);
-  await call('ZADD', 'scores', ms, 'a');
-  await call('ZADD', 'bull:mail:delayed', ms * 4096 + 1, 'a');
-  for (const key of ['string', 'hash', 'list', 'stream', 'scores', 'bull:mail:delayed']) {
-    await goTo(page, `#keys/0/${key}`);
-    await shows(page, '.key-view', new RegExp(`${key}.*2027-01-05 01:02:03.450 UTC`));
-    t.notMatch(await page.locator('.key-view').textContent(), /UTC.*UTC|lon, lat/is, key);
-  }
-  t.strictSame(warnings, []);
-});
+t.test(
+  'a number is a date or a position only on request, and looking causes no warning',
+  WITH_BROWSER,
+  async (t) => {
+    const warnings = [];
+    const { call, page } = await openConsole(t, {
+      modules: [],
+      onWarning: (text) => warnings.push(text),
+    });
+    const ms = Date.UTC(2027, 0, 5, 1, 2, 3, 450);
+    await call('SET', 'string', `${ms / 1000}`);
+    await call('HSET', 'hash', 'at', ms, 'count', 12_345);
+    await call('RPUSH', 'list', `${ms}000000`, 4_155_550_100);
+    await call('XADD', 'stream', '1', 'at', `${ms}000`);
+    await call('ZADD', 'scores', `${ms}000`, 'a');
+    await call('GEOADD', 'places', 13.361389, 38.115556, 'Palermo');
+    for (const key of ['string', 'hash', 'list', 'stream', 'scores', 'places']) {
+      await goTo(page, `#keys/0/${key}`);
+      await shows(page, '.key-view', new RegExp(`^${key}.*Numbers.*\\d{10}`));
+      t.notMatch(await page.locator('.key-view').textContent(), /UTC|lon, lat/, key);
+      await press(page, key === 'places' ? 'Positions' : 'Dates');
+      await shows(
+        page,
+        '.key-view',
+        key === 'places' ? /13.361389, 38.115556/ : /2027-01-05 01:02:03.450 UTC/,
+      );
+    }
+    t.strictSame(warnings, []);
+  },
+);

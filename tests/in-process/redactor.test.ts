@@ -181,6 +181,14 @@ t.test('a secret is hidden in each escape', async (t) => {
   for (const user of ['a:', 'ab:', 'abc:']) {
     const shown = redactor.text(Buffer.from(`${user}pässword`).toString('base64'));
     t.matchStrict(shown, /^\w{0,6}\(PW #\d\)[\w=]{0,3}$/, 'base64');
+    for (const secret of ['4711', 'xyz', 's3cr3']) {
+      const texts = [secret, user + secret, `${user}7${secret}7`].map((one) => btoa(one));
+      const [alone, login, other] = texts.map((one) =>
+        redactorFor({ PW: secret }).text(`k:${one}`),
+      );
+      t.matchStrict([alone, login], [/^k:\(PW #1\)=*$/, /^k:\(PW #1\)=*$/], 'a short one');
+      t.equal(other, `k:${texts[2]}`);
+    }
   }
 });
 

@@ -6,6 +6,7 @@ import { useLoad } from '../../components/hooks.js';
 import { IconButton } from '../../components/icons.js';
 import type { ServerNode } from '../../connection/session.js';
 import type { Change } from '../../data/changes.js';
+import { rowsShowing } from '../../data/filter.js';
 import { count, counted, duration, size } from '../../data/format.js';
 import { textOf } from '../../data/text.js';
 import { useServerChanges } from './server-changes.js';
@@ -34,12 +35,32 @@ const STATES = {
   O: 'monitor',
 };
 
-type Client = Readonly<Record<string, string | undefined>>;
+const CLASSES = [
+  'number muted',
+  'code',
+  '',
+  '',
+  '',
+  'code',
+  'number',
+  'number',
+  'number',
+  'number',
+];
 
-function clientOf(line: string): Client {
-  return Object.fromEntries(
-    [...textOf(line).matchAll(/([^ =]+)=(\S*)/g)].map((pair) => pair.slice(1)),
-  );
+function cellsOf(line: string): string[] {
+  const pairs = textOf(line).matchAll(/([^ =]+)=(\S*)/g);
+  const client = Object.fromEntries(Array.from(pairs, (pair) => pair.slice(1)));
+  const { addr, age, cmd = '', flags = '', id, idle, name, user } = client;
+  const states = Object.entries(STATES).filter(([flag]) => flags.includes(flag));
+  return [
+    ...[id, addr, (name || client['lib-name'])?.slice(0, 60), user],
+    states.map(([, text]) => text).join(', '),
+    cmd === 'NULL' ? '' : cmd.replace('|', ' ').toUpperCase(),
+    count(Number(client['tot-cmds'])),
+    ...[age, idle].map((seconds) => duration(Number(seconds) * 1000)),
+    size(Number(client['tot-mem'])),
+  ];
 }
 
 const killOf = (id: string): Change => ({
@@ -49,12 +70,13 @@ const killOf = (id: string): Change => ({
 });
 
 export function Clients({ node }: { node: ServerNode }) {
-  const read = async () => `${await node.main.call('CLIENT', 'LIST')}`.trim().split('\n');
+  const read = async () =>
+    `${await node.main.call('CLIENT', 'LIST')}`.trim().split('\n').map(cellsOf);
   const { value: lines = [], ...status } = useLoad(read, [node], 3000);
   const { apply, error, isAllowed } = useServerChanges(node, killOf('1'));
   const [filter, setFilter] = useState('');
   const [victim, setVictim] = useState<string>();
-  const matching = lines.filter((line) => line.toLowerCase().includes(filter.toLowerCase()));
+  const matching = rowsShowing(lines, filter);
   const note =
     matching.length > MAX_SHOWN
       ? `The first ${MAX_SHOWN} of ${count(matching.length)}`
@@ -81,16 +103,22 @@ export function Clients({ node }: { node: ServerNode }) {
       {lines.length > 0 && matching.length === 0 && <Empty title="No client matches" />}
       {matching.length > 0 && (
         <Table label="Connections" columns={COLUMNS}>
-          {matching
-            .slice(0, MAX_SHOWN)
-            .map(clientOf)
-            .map((client) => (
-              <ClientRow
-                key={client.id}
-                client={client}
-                onKill={isAllowed ? () => setVictim(client.id) : undefined}
-              />
-            ))}
+          {matching.slice(0, MAX_SHOWN).map(([id, ...rest]) => (
+            <tr key={id}>
+              {[id, ...rest].map((cell, i) => (
+                <td class={CLASSES[i]}>{cell}</td>
+              ))}
+              <td class="actions">
+                {isAllowed && (
+                  <IconButton
+                    icon="close"
+                    label={`Disconnect client ${id}`}
+                    onClick={() => setVictim(id)}
+                  />
+                )}
+              </td>
+            </tr>
+          ))}
         </Table>
       )}
       {victim && (
@@ -102,27 +130,5 @@ export function Clients({ node }: { node: ServerNode }) {
         />
       )}
     </Card>
-  );
-}
-
-function ClientRow({ client, onKill }: { client: Client; onKill: (() => void) | undefined }) {
-  const { addr, age, cmd = '', flags = '', id, idle, name, user } = client;
-  const states = Object.entries(STATES).filter(([flag]) => flags.includes(flag));
-  return (
-    <tr>
-      <td class="number muted">{id}</td>
-      <td class="code">{addr}</td>
-      <td>{(name || client['lib-name'])?.slice(0, 60)}</td>
-      <td>{user}</td>
-      <td>{states.map(([, text]) => text).join(', ')}</td>
-      <td class="code">{cmd === 'NULL' ? '' : cmd.replace('|', ' ').toUpperCase()}</td>
-      <td class="number">{count(Number(client['tot-cmds']))}</td>
-      <td class="number">{duration(Number(age) * 1000)}</td>
-      <td class="number">{duration(Number(idle) * 1000)}</td>
-      <td class="number">{size(Number(client['tot-mem']))}</td>
-      <td class="actions">
-        {onKill && <IconButton icon="close" label={`Disconnect client ${id}`} onClick={onKill} />}
-      </td>
-    </tr>
   );
 }

@@ -5,7 +5,8 @@ import { Card, Empty, Problem, Table } from '../../components/basics.js';
 import { useRedraw } from '../../components/hooks.js';
 import { Channel } from '../../connection/channel.js';
 import type { ServerNode } from '../../connection/session.js';
-import { counted } from '../../data/format.js';
+import { rowsShowing } from '../../data/filter.js';
+import { counted, timeOfDay } from '../../data/format.js';
 import { briefCommandText, wordsOf } from '../../data/text.js';
 
 const MAX_MS = 10_000;
@@ -16,7 +17,7 @@ const MAX_SHOWN = 200;
 const POLLING = /\] "(INFO" "ALL|LATENCY" "HISTOGRAM)"$/;
 
 class Capture {
-  lines: string[] | null = null;
+  lines: string[][] | null = null;
   error: Error | undefined;
   channel: Channel | null = null;
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -27,11 +28,12 @@ class Capture {
   }
 
   start(node: ServerNode): void {
-    const lines: string[] = [];
+    const lines: string[][] = [];
     const received = (value: unknown) => {
       if (value instanceof ReplyError) return this.stop(value);
       const line = `${value}`.slice(0, MAX_LINE_LENGTH);
-      if (line !== 'OK' && !POLLING.test(line) && lines.push(line) >= MAX_LINES) this.stop();
+      if (line !== 'OK' && !POLLING.test(line) && lines.push(cellsOf(line)) >= MAX_LINES)
+        this.stop();
       this.changed();
     };
     const closed = (error: Error) => this.stop(error);
@@ -56,7 +58,7 @@ export function Live({ node }: { node: ServerNode }) {
   useEffect(() => () => capture.stop(), [capture]);
   const [filter, setFilter] = useState('');
   const { channel, error, lines } = capture;
-  const matching = lines?.filter((line) => line.toLowerCase().includes(filter.toLowerCase())) ?? [];
+  const matching = rowsShowing(lines ?? [], filter);
   const button = (
     <button
       type="button"
@@ -93,23 +95,28 @@ export function Live({ node }: { node: ServerNode }) {
       )}
       {matching.length > 0 && (
         <Table label="Captured commands" columns={['Time', '~Client', '~Database', 'Command']}>
-          {matching.slice(-MAX_SHOWN).reverse().map(rowOf)}
+          {matching
+            .slice(-MAX_SHOWN)
+            .reverse()
+            .map((cells) => (
+              <tr>
+                {CLASSES.map((name, i) => (
+                  <td class={name}>{cells[i]}</td>
+                ))}
+              </tr>
+            ))}
         </Table>
       )}
     </Card>
   );
 }
 
-function rowOf(line: string) {
-  const [, seconds, ms, db, client, request = ''] =
+const CLASSES = ['muted', 'muted minor', 'muted minor', 'code wide'];
+
+function cellsOf(line: string): string[] {
+  const [, seconds, ms, db, client = '', request = ''] =
     /^(\d+)\.(\d{3})\d* \[(\d+) (.*?)\] (".*)/.exec(line) ?? [];
   const words = wordsOf(request);
-  return (
-    <tr>
-      <td class="muted">{`${new Date(Number(seconds) * 1000).toLocaleTimeString('en-GB')}.${ms}`}</td>
-      <td class="muted minor">{client}</td>
-      <td class="muted minor">db{db}</td>
-      <td class="code wide">{words === null ? `${request}…` : briefCommandText(words)}</td>
-    </tr>
-  );
+  const command = words === null ? `${request}…` : briefCommandText(words);
+  return [`${timeOfDay(Number(seconds) * 1000)}.${ms}`, client, `db${db}`, command];
 }

@@ -1,10 +1,12 @@
 /** The consumer groups of a stream, and the consumers and pending entries of one of them. */
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { Bytes, Problem, Table } from '../../components/basics.js';
+import { Pairs } from '../../components/content.js';
 import { useLoad } from '../../components/hooks.js';
 import type { LiveSource } from '../../connection/key-source.js';
 import { count, counted, duration } from '../../data/format.js';
-import { dateOfId, type GroupInfo, readGroup, readGroups } from '../../data/streams.js';
+import { pairsOf } from '../../data/replies.js';
+import { dateOfId, type GroupInfo, readEntry, readGroup, readGroups } from '../../data/streams.js';
 
 interface GroupsProps {
   readonly live: LiveSource;
@@ -41,6 +43,8 @@ export function Groups(props: GroupsProps) {
   const { value: groups = [], ...status } = useLoad(read, [], POLL_MS, [revision]);
   const [chosen, choose] = useState<string | null>(null);
   const group = groups.find((one) => one.name === chosen) ?? groups[0];
+  // The order may change at each poll, which must not replace what the user is reading.
+  useEffect(() => choose(group?.name ?? null), [group?.name]);
   const [firstGroups, moreGroups] = useFirst(groups, FIRST_GROUPS, 'group');
   return (
     <>
@@ -87,6 +91,7 @@ function NameCell(props: { name: string; isChosen: boolean; onClick(): void }) {
 
 function GroupView({ db, group, live, name, revision }: GroupsProps & { group: GroupInfo }) {
   const [chosen, setConsumer] = useState<string | null>(null);
+  const [opened, open] = useState('');
   const [limit, setLimit] = useState(FIRST_PENDING);
   const read = () => live.run(db, name, () => readGroup(name, group.name, limit, chosen));
   const { value, ...status } = useLoad(read, [], POLL_MS, [revision, limit, chosen]);
@@ -118,11 +123,21 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
             {pending.map((entry) => (
               <tr key={entry.id}>
                 <td class="head">
-                  <Bytes of={entry.id} />
+                  <button
+                    type="button"
+                    class="link code"
+                    aria-expanded={entry.id === opened}
+                    onClick={() => open(entry.id === opened ? '' : entry.id)}
+                  >
+                    {entry.id}
+                  </button>
                   <span class="meaning minor">{dateOfId(entry.id)}</span>
                 </td>
                 <td class="wide narrow">
-                  <Bytes of={entry.consumer} />
+                  <div>
+                    <Bytes of={entry.consumer} />
+                  </div>
+                  {entry.id === opened && <Entry {...{ db, live, name }} id={opened} />}
                 </td>
                 <td class="number">{duration(entry.idleMs)}</td>
                 <td class="number">{count(entry.deliveries)}</td>
@@ -168,4 +183,10 @@ function GroupView({ db, group, live, name, revision }: GroupsProps & { group: G
       {moreConsumers}
     </>
   );
+}
+
+function Entry({ db, id, live, name }: Omit<GroupsProps, 'revision'> & { id: string }) {
+  const { error, value } = useLoad(() => live.run(db, name, () => readEntry(name, id)), [id]);
+  if (value === null) return <p>The entry has been deleted.</p>;
+  return value ? <Pairs of={pairsOf(value)} name={id} /> : <Problem error={error} />;
 }

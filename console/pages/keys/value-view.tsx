@@ -1,12 +1,13 @@
 /** A value: text, or a table of elements. */
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
 import { positionOfScore } from '../../../protocol/geohash.js';
-import { Empty, Facts, Problem, Table } from '../../components/basics.js';
+import { Choice, Empty, Facts, Problem, Table } from '../../components/basics.js';
 import { Chart } from '../../components/chart.js';
 import {
   Content,
   DateOf,
   LongBytes,
+  Meaning,
   Pairs,
   saveFile,
   WorkButton,
@@ -16,10 +17,9 @@ import { useLoad } from '../../components/hooks.js';
 import { Icon, IconButton } from '../../components/icons.js';
 import { isEditable, type KeyKind } from '../../data/edits.js';
 import { duration, size } from '../../data/format.js';
-import { dateOfScore, dateOfValue, isGeohash } from '../../data/meanings.js';
 import { pairsOf } from '../../data/replies.js';
 import type { AllowedActions } from '../../data/rights.js';
-import { dateOfId } from '../../data/streams.js';
+import { dateOfId, dateOfValue } from '../../data/streams.js';
 import { textOf } from '../../data/text.js';
 import type { Row, Value } from '../../data/values.js';
 import { addForm, editForm, removeForm } from './forms.js';
@@ -42,7 +42,25 @@ const MAX_EDITED_BYTES = 4 * 1024 * 1024;
 const shortNumber = (value: number) =>
   value.toLocaleString('en', { maximumSignificantDigits: 5, notation: 'compact' });
 
+/** Nothing marks a number as a time, or a sorted set as one of GEOADD, so the user has to say that. */
 export function ValueView(props: ValueProps) {
+  const { type, value } = props;
+  const [meaning, choose] = useState('Numbers');
+  const cells = [value.text ?? '', ...value.rows.flatMap((row) => row.cells)];
+  const choices = ['Numbers', 'Dates', ...(type === 'zset' ? ['Positions'] : [])];
+  return (
+    <Meaning.Provider value={meaning}>
+      {cells.some((cell) => /^\d{10,19}(\.\d+)?$/.test(cell)) && (
+        <div class="value-tools">
+          <Choice of={choices} value={meaning} onChange={choose} />
+        </div>
+      )}
+      <PlainValue {...props} />
+    </Meaning.Provider>
+  );
+}
+
+function PlainValue(props: ValueProps) {
   const { ask, kind, name, rights, type, value, whole } = props;
   if (value.text !== null) return <TextView {...props} text={value.text} />;
   if (kind.unit === 'byte') {
@@ -109,7 +127,8 @@ function RowsView(props: ValueProps) {
   const { ask, kind, name, rights, type, value } = props;
   const { rows } = value;
   const hasTtl = rows.some(({ ttlMs = -1 }) => ttlMs >= 0);
-  const isGeo = type === 'zset' && rows.every(({ cells: [score] }) => isGeohash(Number(score)));
+  const meaning = useContext(Meaning);
+  const isGeo = meaning === 'Positions';
   const hasActions = rights.has('edit') || rights.has('remove');
   const columns = [
     ...(isGeo ? ['Score (lon, lat)', 'Member'] : kind.columns),
@@ -118,7 +137,7 @@ function RowsView(props: ValueProps) {
   ];
   const noteOf = ({ cells: [first = ''] }: Row) => {
     if (type === 'stream' || kind.unit === 'sample') return dateOfId(first);
-    if (!isGeo) return type === 'zset' ? dateOfScore(name, first) : dateOfValue(first);
+    if (!isGeo) return meaning === 'Dates' ? dateOfValue(first) : '';
     const { latitude, longitude } = positionOfScore(Number(first));
     return `${longitude.toFixed(6)}, ${latitude.toFixed(6)}`;
   };

@@ -1,5 +1,6 @@
 /** Which events the timeline shows, and the addresses that select them. */
 import { linkTo } from '../../components/hooks.js';
+import { normalized } from '../../data/filter.js';
 import type {
   CommandEvent,
   ErrorGroup,
@@ -43,9 +44,6 @@ export function touches(event: ReportEvent, { db, name, server }: KeyName): bool
   const isTarget = /^(move|copy)$/.test(command) && args.slice(event.keys.length).includes(`${db}`);
   return (event.db === db && event.keys.includes(name)) || (isTarget && event.keys.at(-1) === name);
 }
-
-/** Compares as the browser shows text: a run of white space is one blank. */
-export const normalized = (text: string): string => text.toLowerCase().replace(/\s+/g, ' ');
 
 /** The row without abbreviations, and then its request and reply without quotes and escapes. */
 export function searchTextOf(event: ReportEvent): string {

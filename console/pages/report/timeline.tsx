@@ -2,21 +2,14 @@
 import { useMemo, useState } from 'preact/hooks';
 import { Bytes, Empty, Scroller } from '../../components/basics.js';
 import { linkTo } from '../../components/hooks.js';
+import { normalized } from '../../data/filter.js';
 import type { KeyName, Report, ReportEvent } from '../../data/setup.js';
 import { KeyShortener } from '../../data/similar-keys.js';
 import { Details } from './details.js';
 import { Errors } from './errors.js';
 import { EventList } from './event-list.js';
 import { Histories } from './histories.js';
-import {
-  linkToEvents,
-  normalized,
-  occurrencesOf,
-  rowsOf,
-  searchTextOf,
-  touches,
-  withCalls,
-} from './rows.js';
+import { linkToEvents, occurrencesOf, rowsOf, searchTextOf, touches, withCalls } from './rows.js';
 
 interface TimelineProps {
   readonly report: Report;
