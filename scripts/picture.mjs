@@ -57,7 +57,7 @@ async function pictureOfReport(browser) {
     error: "expected null to be 'checkout'",
   });
   const page = await browser.newPage({
-    viewport: { width: 1120, height: 520 },
+    viewport: { width: 1120, height: 660 },
     deviceScaleFactor: 1.5,
   });
   await page.goto(`file://${file}`);

@@ -129,7 +129,7 @@ function plainViewOf(bytes: string): Pick<View, 'style' | 'bytes'> {
 }
 
 /** Above this, an element for each token would make the page slow. */
-const MAX_COLOURED_BYTES = 128 * 1024;
+const MAX_COLOURED_BYTES = 16 * 1024;
 
 function Json({ bytes }: { bytes: string }) {
   const parts =

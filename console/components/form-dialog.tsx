@@ -216,7 +216,12 @@ function Field(props: {
     <div class="field">
       <label for={common.id}>{input.label}</label>
       {input.isMultiline ? (
-        <textarea {...common} rows={rows} onKeyDown={submitByKeys} />
+        <textarea
+          {...common}
+          rows={rows}
+          wrap={input.label === 'Document' && text.length > LONG_TEXT ? 'off' : 'soft'}
+          onKeyDown={submitByKeys}
+        />
       ) : (
         <input {...common} type="text" />
       )}

@@ -1,6 +1,7 @@
 /** Turns the edit of a JSON document into changes of its members, so that other clients may change the rest. */
 import type { Edited } from './changes.js';
 import type { CommandWords } from './replies.js';
+import { indentedJson } from './text.js';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 /** A name with other characters would need escapes in a path, which the dialects do not agree on. */
@@ -60,6 +61,23 @@ export function compactJson(text: string): string {
     return '';
   }
   return text.match(TOKEN)?.join('') ?? '';
+}
+
+/** A browser needs time for each line of an input, so a longer document gets about this many. */
+const MAX_LINES = 2500;
+
+/** Lays out a compact document for an input. */
+export function editableJson(json: string): string {
+  const indented = json.length < 20 * MAX_LINES ? indentedJson(json) : null;
+  const width = Math.max(60, json.length / MAX_LINES);
+  let lineStart = 0;
+  const broken = (token: string, at: number): string => {
+    const isAfterItem = json[at - 1] === '}';
+    if (token !== ',' || at - lineStart < (isAfterItem ? width : 2 * width)) return token;
+    lineStart = at;
+    return ',\n';
+  };
+  return indented ?? json.replace(TOKEN, broken);
 }
 
 /** Takes compact texts. @returns Null if the document must be replaced whole, as when it is no object. */

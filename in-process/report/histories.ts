@@ -78,7 +78,9 @@ export class Histories {
           gap,
         }),
       );
-      const isMissing = lastRead.found?.type === 'none';
+      const isWritten = (step: Step) =>
+        step.kind === 'written' && isOwn(step) && step.order < lastRead.order;
+      const isMissing = lastRead.found?.type === 'none' && !steps.some(isWritten);
       const listed = (): Set<string> => {
         const written = used.filter((one) => one.db === db && one.steps.some(({ left }) => left));
         return new Set([...written.slice(0, 2000).map((one) => one.name), ...namesIn(db)]);

@@ -125,7 +125,8 @@ t.test('a long document is planned when the typing pauses', WITH_BROWSER, async 
   await call('JSON.SET', 'k', '$', JSON.stringify({ title: '', items }));
   await goTo(page, '#keys/0/k');
   await press(page, 'Edit');
-  await input(page).evaluate((one) => one.setSelectionRange(14, 14));
+  t.ok((await input(page).inputValue()).split('\n').length < 3000);
+  await input(page).evaluate((one) => one.setSelectionRange(10, 10));
   await page.keyboard.type('cheese');
   await shows(page, '.preview', /JSON.SET k .*title.*cheese/);
   await page.locator('dialog [type=submit]').click();

@@ -34,7 +34,7 @@ t.test('the keys are in the order of reading, each with its history', WITH_BROWS
   await shows(
     page,
     '.histories details:first-of-type li',
-    /^\+0 ms client \d+ SET lock:order:1 a PX 1500 found it missing, and left it "a" with 1.5 s to live \+1.5 s the server it expired \+2 s client \d+ GET lock:order:1 found it missing$/,
+    /^\+0 ms client \d+ SET lock:order:1 a PX 1500 found nothing, and left "a" with 1.5 s to live \+1.5 s the server it expired \+2 s client \d+ GET lock:order:1 found nothing$/,
   );
   t.match(await textIn(page, '.verdict'), /written \d+ \w+ \d{4}, \d\d:\d\d:\d\d/);
   await page.getByRole('link', { name: 'Show its events' }).last().click();

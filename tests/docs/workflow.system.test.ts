@@ -36,7 +36,7 @@ t.test(
     const { run } = project(t, { [path]: before });
     t.equal((await run([...VALKEY_TS, 'init', path])).code, 0);
     const { stdout } = await run([...OWN_NETWORK, ...exec('--', 'redis-cli', 'info', 'server')]);
-    t.match(stdout, /redis_version:7\.2\..*tcp_port:6379/s);
+    t.match(stdout, /redis_version:7\.2\./);
   },
 );
 

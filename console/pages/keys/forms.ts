@@ -9,7 +9,7 @@ import {
   expireKey,
   renameKey,
 } from '../../data/edits.js';
-import { indentedJson } from '../../data/text.js';
+import { editableJson } from '../../data/json-edits.js';
 import type { KeyFacts, Row, Shown } from '../../data/values.js';
 
 function inputOf(label: string, value = ''): FormInput {
@@ -71,7 +71,7 @@ export function editForm(key: string, kind: EditableKind, row: Row): Form | null
   const old = row.cells[editedCell] ?? '';
   return {
     title: `Edit ${label.toLowerCase()}`,
-    inputs: [inputOf(label, label === 'Document' ? (indentedJson(old) ?? old) : old)],
+    inputs: [inputOf(label, label === 'Document' ? editableJson(old) : old)],
     action: 'Save',
     plan: ([text = '']) => edit(key, row, text),
   };

@@ -42,7 +42,7 @@ export function Histories({ histories, shortener }: HistoriesProps) {
           <summary>
             <Bytes of={shortener.shorten(key.name)} max={200} />
             {key.db !== 0 && ` in database ${key.db}`}
-            {key.server && ` of ${key.server}`} was {stateText(key.found)}.
+            {key.server && ` of ${key.server}`} was {stateText(key.found, 'missing')}.
             {key.similar.length > 0 && ' Similar: '}
             {key.similar.map((name) => [
               <Difference key={name} name={name} other={key.name} />,
@@ -78,8 +78,8 @@ function Step({ before, shortener, step }: StepProps) {
   const { atMs, author, deed, found, isLate, kind, left } = step;
   const keys = deed?.words.filter((word) => shortener.has(word)) ?? [];
   const states = [
-    found && (!left || before?.author !== author) && `found it ${stateText(found)}`,
-    left && (deed || left.type !== 'none') && `left it ${stateText(left)}`,
+    found && (!left || before?.author !== author) && `found ${stateText(found)}`,
+    left && (deed || left.type !== 'none') && `left ${stateText(left)}`,
   ];
   return (
     <li>
@@ -99,9 +99,9 @@ function Step({ before, shortener, step }: StepProps) {
   );
 }
 
-function stateText({ otherDbs, ttlMs, type, value }: KeyState): string {
+function stateText({ otherDbs, ttlMs, type, value }: KeyState, none = 'nothing'): string {
   if (type === 'none')
-    return `missing${otherDbs ? `, but in database ${otherDbs.join(', ')}` : ''}`;
+    return `${none}${otherDbs ? ` (database ${otherDbs.join(', ')} had it)` : ''}`;
   const what = value === undefined ? `a ${type}` : quoted(value);
   return ttlMs < 0 ? what : `${what} with ${exactDuration(ttlMs)} to live`;
 }
