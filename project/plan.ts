@@ -75,6 +75,14 @@ export function planServers(
   );
   if (!real.some((one) => isSame(one, DEFAULT_ADDRESS)) && table.atDefault !== undefined)
     table.put(DEFAULT_ADDRESS, table.atDefault, 'default');
+  // A program may combine a host that has no port of its own with `REDIS_PORT`.
+  const pairs = valid(agreed).filter(({ portName }) => portName);
+  for (const { address } of pairs.filter((one) => one.address.port === DEFAULT_PORT))
+    for (const usual of pairs.filter(isUsual)) {
+      const combined = { host: address.host, port: usual.address.port };
+      if (!isLocal(address) && !real.some((one) => isSame(one, combined)))
+        table.put(combined, table.serverAt(address) as ServerId, 'default');
+    }
   for (const { address } of valid(overridden)) table.put(address, main ?? 0, 'overridden');
   if (!table.rows.some(({ server }) => server === 0)) table.put(SPARE_ADDRESS, 0, 'default');
   for (const { address } of valid([...agreed, ...disputed, ...overridden], true))

@@ -62,7 +62,7 @@ export interface KeyName extends Origin {
 }
 
 /** A command that has run, without its reply. */
-export interface Deed extends Pick<CommandEvent, 'client' | 'words' | 'cutBytes'> {
+export interface Deed extends Pick<CommandEvent, 'words' | 'cutBytes'> {
   readonly within: '' | 'script' | 'transaction';
 }
 
@@ -96,7 +96,7 @@ export interface KeyStep {
   readonly found?: KeyState | undefined;
   readonly left?: KeyState | undefined;
   /** The number of steps that were dropped just before this one. */
-  readonly gap?: number;
+  readonly gap?: number | undefined;
 }
 
 interface Moment extends Origin {

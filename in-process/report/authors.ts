@@ -1,6 +1,6 @@
 /** Names the test or hook that has sent a command, from the marks that the watcher of the runner has left. */
-import type { TestMark } from '../../redirect/followed-tests.js';
-import { LATE_MS } from '../../redirect/followed-tests.js';
+import { fromByteString } from '../../protocol/bytes/bytes.js';
+import { LATE_MS, type TestMark } from '../../redirect/followed-tests.js';
 import type { Step } from './key-ledger.js';
 
 /** Times are those of the `order` of events. */
@@ -21,10 +21,12 @@ export interface TestWindow {
 
 export interface Author {
   readonly text: string;
-  /** Whether it is the failed test, a hook of its worker, or unknown to the runner. */
-  readonly owner: 'this' | 'hook' | 'other' | 'none';
-  /** Whether it has run beside the failed test, in another worker or concurrently. */
-  readonly isBeside: boolean;
+  /** Whether it is another test, or anything in another worker. */
+  readonly isOther: boolean;
+  /** Whether it is the code of a test that has ended. That may be a server which the first test has started for all. */
+  readonly isLeftOver?: boolean | undefined;
+  /** Whether it is a hook, a reset or the seed. */
+  readonly isSetup: boolean;
 }
 
 /** @returns A function for the steps of one key, which must come in order. */
@@ -34,8 +36,8 @@ export function authorsOf(key: string, test: TestWindow | undefined): (step: Ste
   return ({ act, kind, order }) => {
     if (act === null || test === undefined) {
       const server = /seeded|written/.test(kind) ? 'the seed' : 'the server';
-      const text = act?.client ?? (kind === 'emptied' ? 'a reset' : server);
-      return { text, owner: 'none', isBeside: false };
+      const text = act ? fromByteString(act.client) : kind === 'emptied' ? 'a reset' : server;
+      return { text, isOther: false, isSetup: true };
     }
     const worker = (act.peer && test.workerOf?.(act.peer)) || test.worker;
     const marks = test.marksOf(worker);
@@ -58,12 +60,12 @@ export function authorsOf(key: string, test: TestWindow | undefined): (step: Ste
     };
     const { test: id, title } = stray ?? running ?? {};
     const during = stray?.isLate && running?.test ? `, during ${nameOf(running)}` : '';
-    const isBeside = worker !== test.worker || (id !== test.id && stray?.isLate === false);
+    const isHere = worker === test.worker;
     return {
-      text: `${nameOf(stray ?? running)}${during}${worker === test.worker ? '' : ' in another worker'}`,
-      owner:
-        id === test.id ? 'this' : id || isBeside ? 'other' : title === undefined ? 'none' : 'hook',
-      isBeside,
+      text: `${nameOf(stray ?? running)}${during}${isHere ? '' : ' in another worker'}`,
+      isOther: !isHere || (id ?? test.id) !== test.id,
+      isLeftOver: isHere && stray?.isLate,
+      isSetup: id === undefined && title !== undefined,
     };
   };
 }

@@ -91,7 +91,7 @@ export function exportHistory(history: KeyHistory, redactor: Redactor): KeyHisto
     steps: history.steps.map(({ author, deed, found, left, ...step }) => ({
       ...step,
       author: redactor.title(author, false),
-      deed: deed && { ...deed, ...exportRequest(deed, redactor), client: bytes(deed.client) },
+      deed: deed && { within: deed.within, ...exportRequest(deed, redactor) },
       found: found && stateOf(found),
       left: left && stateOf(left),
     })),

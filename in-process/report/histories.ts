@@ -1,5 +1,5 @@
 /** Selects the keys that a test has read from the ledgers of its servers, each with the steps that bear on it. */
-import type { KeyHistory, KeyStep } from '../../console/data/setup.js';
+import type { KeyHistory, KeyState, KeyStep } from '../../console/data/setup.js';
 import { NearestNames } from '../../console/data/similar-keys.js';
 import { LATE_MS } from '../../redirect/followed-tests.js';
 import { type Author, authorsOf, type TestWindow } from './authors.js';
@@ -10,6 +10,7 @@ const MAX_KEYS = 300;
 const MAX_OUTER_STEPS = 6;
 /** Each missing key is compared with all names. */
 const MAX_COMPARED = 50;
+const MAX_WRITTEN = 2000;
 
 /** The nodes that share a keyspace. */
 export interface Origin {
@@ -20,12 +21,14 @@ export interface Origin {
 }
 
 interface History extends Pick<KeyHistory, 'server' | 'db' | 'name'> {
+  readonly startMs: number;
   readonly lastRead: Step;
-  readonly steps: readonly KeyStep[];
-  /** Those of hooks and resets have their `order`, because they count only until the test ends. */
-  readonly late: [step: KeyStep, order: number][];
-  /** The keys of its database, which a key that was missing may resemble. */
-  readonly names: Set<string>;
+  readonly authorOf: (step: Step) => Author;
+  readonly steps: (readonly [Step, Author])[];
+  /** How many more steps may be added. */
+  room: number;
+  /** The keys of its database, if it was missing although the test had not written it. */
+  readonly names: readonly string[];
 }
 
 /** It keeps no reference to a server. */
@@ -44,84 +47,78 @@ export class Histories {
 
   /** @param namesIn - Lists the keys that a database has now. */
   add({ ledgers, server, start }: Origin, namesIn: (db: number) => string[]): void {
-    const { test } = this;
     const isDuring = ({ act, order }: Step): boolean => act !== null && order >= start.order;
-    const records = ledgers.flatMap(({ records }) => [...records.values()]);
-    const used = records.filter(({ steps }) => steps.some(isDuring));
     const lastReadOf = ({ steps }: KeyRecord): number =>
       steps.findLast((step) => step.isRead && isDuring(step))?.order ?? -1;
-    const names = new Map<number, Set<string>>();
-    const followers = new Map<string, (step: Step) => void>();
-    for (const record of used.toSorted((a, b) => lastReadOf(b) - lastReadOf(a))) {
-      const { db, name, steps } = record;
-      if (followers.size === MAX_KEYS || lastReadOf(record) < 0) break;
-      const authorOf = authorsOf(name, test);
-      const authors = new Map(steps.map((step) => [step, authorOf(step)]));
-      const isOwn = (step: Step): boolean => isDuring(step) && !authors.get(step)?.isBeside;
-      const lastRead = steps.findLast((step) => step.isRead && isOwn(step));
-      if (lastRead === undefined || followers.has(idOf(db, name))) continue;
-      const shown = (step: Step, { text }: Author): KeyStep => {
-        const { act, atMs, dateMs, isRead, order, ...rest } = step;
-        const { peer, ...deed } = act ?? {};
-        const isLate = order > (test?.failedMs ?? order);
-        return {
-          ...rest,
-          deed: act && (deed as KeyStep['deed']),
-          author: text,
-          atMs: atMs - start.atMs,
-          isLate,
-        };
-      };
-      const relevant = bearingOn(steps, isOwn).map(
-        ([step, gap]): KeyStep => ({
-          ...shown(step, authors.get(step) as Author),
-          gap,
-        }),
+    const used = ledgers.flatMap(({ records }) =>
+      [...records.values()].filter(({ steps }) => steps.some(isDuring)),
+    );
+    const lists = new Map<number, string[]>();
+    const list = (db: number): string[] => {
+      const written = used.filter((one) => one.db === db && one.steps.some(({ left }) => left));
+      return [...written.slice(0, MAX_WRITTEN).map(({ name }) => name), ...namesIn(db)];
+    };
+    const found = new Map<string, History>();
+    const read = used.filter((one) => lastReadOf(one) >= 0);
+    for (const { db, name, steps } of read.sort((a, b) => lastReadOf(b) - lastReadOf(a))) {
+      if (found.size === MAX_KEYS) break;
+      const authorOf = authorsOf(name, this.test);
+      const all = steps.map((step) => [step, authorOf(step)] as const);
+      const own = all.flatMap(([step, { isLeftOver, isOther }]) =>
+        isDuring(step) && (!isOther || isLeftOver) ? step : [],
       );
-      const isWritten = (step: Step) =>
-        step.kind === 'written' && isOwn(step) && step.order < lastRead.order;
-      const isMissing = lastRead.found?.type === 'none' && !steps.some(isWritten);
-      const listed = (): Set<string> => {
-        const written = used.filter((one) => one.db === db && one.steps.some(({ left }) => left));
-        return new Set([...written.slice(0, 2000).map((one) => one.name), ...namesIn(db)]);
-      };
-      const others = isMissing ? names.getOrInsertComputed(db, listed) : new Set<string>();
-      const late: History['late'] = [];
-      this.kept.push({ server, db, name, lastRead, steps: relevant, late, names: others });
-      followers.set(idOf(db, name), (step) => {
-        if (late.length === MAX_OUTER_STEPS) return;
-        test?.refresh?.();
-        const author = authorOf(step);
-        const isOfCleanup = step.act === null || author.owner === 'hook';
-        const order = isOfCleanup ? step.order : 0;
-        if (author.owner === 'other' || order > this.endedMs) return;
-        late.push([shown(step, author), order]);
-        this.onLateWrite();
+      const lastRead = own.findLast(({ isRead }) => isRead);
+      if (lastRead === undefined) continue;
+      const isUnwritten = own.slice(0, own.indexOf(lastRead)).every(({ left }) => !left);
+      const isMissing = isUnwritten && lastRead.found?.type === 'none';
+      found.getOrInsert(idOf(db, name), {
+        ...{ server, db, name, lastRead, authorOf, startMs: start.atMs, room: MAX_OUTER_STEPS },
+        steps: bearingOn(all, new Set(own)),
+        names: isMissing ? lists.getOrInsertComputed(db, list) : [],
       });
     }
-    this.kept = this.kept.sort((a, b) => b.lastRead.order - a.lastRead.order).slice(0, MAX_KEYS);
-    for (const { watchers } of test ? ledgers : []) {
-      const watcher = (id: string, step: Step): void => {
-        if (step.order > this.endedMs + LATE_MS) watchers.delete(watcher);
-        else if (step.kind !== 'read') followers.get(id)?.(step);
-      };
-      watchers.add(watcher);
-    }
+    this.kept = [...this.kept, ...found.values()]
+      .sort((a, b) => b.lastRead.order - a.lastRead.order)
+      .slice(0, MAX_KEYS);
+    if (this.test !== undefined) for (const ledger of ledgers) this.follow(ledger, found);
+  }
+
+  private follow({ watchers }: KeyLedger, histories: ReadonlyMap<string, History>): void {
+    const watcher = (id: string, step: Step): void => {
+      const history = histories.get(id);
+      if (step.order > this.endedMs + LATE_MS) return void watchers.delete(watcher);
+      if (!history?.room || step.kind === 'read') return;
+      this.test?.refresh?.();
+      const author = history.authorOf(step);
+      if (author.isOther || this.isOfNextTest([step, author])) return;
+      history.steps.push([step, author]);
+      history.room--;
+      this.onLateWrite();
+    };
+    watchers.add(watcher);
+  }
+
+  private isOfNextTest([{ order }, { isSetup }]: readonly [Step, Author]): boolean {
+    return isSetup && order > this.endedMs;
   }
 
   /** The last read first. */
   *all(): Generator<KeyHistory> {
-    const indexes = new Map<Set<string>, NearestNames>();
+    const indexes = new Map<readonly string[], NearestNames>();
     let compared = 0;
-    for (const { lastRead, late, names, ...key } of this.kept) {
-      const index = indexes.getOrInsertComputed(names, () => new NearestNames([...names]));
-      const isCompared = names.size > 0 && compared++ < MAX_COMPARED;
-      const found = lastRead.found as KeyHistory['found'];
-      const steps = [
-        ...key.steps,
-        ...late.flatMap(([step, order]) => (order > this.endedMs ? [] : step)),
-      ];
-      yield { ...key, found, steps, similar: isCompared ? index.to(key.name) : [] };
+    for (const { db, lastRead, name, names, server, startMs, steps } of this.kept) {
+      const index = indexes.getOrInsertComputed(names, () => new NearestNames(names));
+      const similar = names.length > 0 && compared++ < MAX_COMPARED ? index.to(name) : [];
+      // `exec` may learn of the end of a test after the first commands of the next.
+      const shown = steps
+        .filter((one) => !this.isOfNextTest(one))
+        .map(
+          ([{ act, atMs, found, gap, kind, left, order }, { text }]): KeyStep => ({
+            ...{ kind, found, left, gap, deed: act, author: text, atMs: atMs - startMs },
+            isLate: order > (this.test?.failedMs ?? order),
+          }),
+        );
+      yield { server, db, name, similar, found: lastRead.found as KeyState, steps: shown };
     }
   }
 }
@@ -129,17 +126,14 @@ export class Histories {
 /**
  * The test's own steps, and the changes since the key last disappeared before them. If the test has found it missing, that
  * includes the last write.
- *
- * @returns Each step with the number of those that are left out before it.
  */
-function bearingOn(all: readonly Step[], isOwn: (step: Step) => boolean): [Step, number][] {
-  const steps = all.filter((step) => step.kind !== 'read' || step.gap || isOwn(step));
-  const first = steps.findIndex(isOwn);
-  const gone = steps.slice(0, first).findLastIndex(leavesNothing);
+function bearingOn(all: History['steps'], own: ReadonlySet<Step>): History['steps'] {
+  const steps = all.filter(([step]) => step.kind !== 'read' || step.gap || own.has(step));
+  const first = steps.findIndex(([step]) => own.has(step));
+  const gone = steps.slice(0, first).findLastIndex(([step]) => leavesNothing(step));
   const from = Math.max(0, gone === first - 1 ? gone - 1 : gone);
   const skipped = steps.slice(from, Math.max(from, first - MAX_OUTER_STEPS));
-  const gap = skipped.reduce((sum, step) => sum + 1 + (step.gap ?? 0), 0);
-  return steps
-    .slice(from + skipped.length)
-    .map((step, i) => [step, (step.gap ?? 0) + (i === 0 ? gap : 0)]);
+  const [[step, author], ...rest] = steps.slice(from + skipped.length) as [[Step, Author]];
+  const gap = skipped.reduce((sum, [one]) => sum + 1 + (one.gap ?? 0), step.gap ?? 0);
+  return [[{ ...step, gap }, author], ...rest];
 }

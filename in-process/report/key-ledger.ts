@@ -24,6 +24,7 @@ const MAX_STEPS = 40;
 const MAX_VALUE_BYTES = 200;
 
 export interface Act extends Deed {
+  readonly client: string;
   /** The remote address of the client. */
   readonly peer: string | undefined;
 }
@@ -115,7 +116,8 @@ export class KeyLedger implements KeyListener {
         this.add(database.id, name, { ...moment, kind: 'read', act, found, isRead: true });
     for (const { database: own, name } of changed.values()) {
       const { flags = [], found } = (own === database && named.get(name)) || {};
-      const left = stateOf(own, this.scratch, 0, writeName(name, this.scratch));
+      writeLatin1(name, this.scratch, 0);
+      const left = stateOf(own, this.scratch, 0, name.length);
       const isRead = canRead && flags.includes('access');
       this.add(own.id, name, { ...moment, kind: 'written', act, found, left, isRead });
     }
@@ -205,11 +207,6 @@ export class KeyLedger implements KeyListener {
       epoch.end = { ...this.now(), kind, act: this.frames.at(-1)?.act() ?? null, left };
     this.epochs.delete(db);
   }
-}
-
-function writeName(name: string, bytes: Uint8Array): number {
-  writeLatin1(name, bytes, 0);
-  return name.length;
 }
 
 function stateOf(database: Database, bytes: Uint8Array, start: number, end: number): KeyState {

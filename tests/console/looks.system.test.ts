@@ -119,8 +119,8 @@ t.test('a report opens from its file, without a network', WITH_BROWSER, async (t
     await textIn(page, '.events'),
     /^\+0 ms test SET .* OK .*WRONGTYPE.* job 0 job 1 .* clock advances by 9 s \+9 s test GET session "<b>open<\/b>"$/,
   );
-  t.match(await textIn(page, '.detail'), /session string expires in 1 s/);
-  await press(page, 'Show its 3 events');
+  t.match(await textIn(page, '.histories'), /session was "<b>open<\/b>" with 1 s to live/);
+  await press(page, 'Show its events');
   await shows(page, '.events', /^(?!.*jobs).*GET/);
   await looksRight(t, page, 'the timeline');
   await visit(t, page, { '#keys/0/session': /<b>open<\/b>$/ });

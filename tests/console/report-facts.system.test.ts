@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t from 'tap';
+import { SystemClock } from '../../runtime/clock.js';
 import { findings, openPage, press, shows, textIn, WITH_BROWSER } from '../helpers/browser.js';
 import { startServer } from '../helpers/library.js';
 import { temporaryFolder } from '../helpers/program.js';
@@ -73,6 +74,25 @@ t.test('the rows, below a long failure', WITH_BROWSER, async (t) => {
   await page.setViewportSize({ width: 400, height: 720 });
   await page.emulateMedia({ colorScheme: 'dark' });
   t.strictSame(await findings(page), []);
+});
+
+t.test('time that jumps has its rows, whatever moves the clock', WITH_BROWSER, async (t) => {
+  const clock = new SystemClock({ keepsAlive: false });
+  const { call, server } = await startServer(t, { clock, recordCommands: true });
+  for (const ms of [3_600_000, 20_000, 20_000]) {
+    clock.skip(ms);
+    await call('INCR', 'attempts');
+  }
+  const page = await openPage(
+    t,
+    pathToFileURL(server.report(join(temporaryFolder(t), 'r.html'))).href,
+  );
+  await shows(
+    page,
+    '.events',
+    /1 h[^a-z]*s? later \+1 h.* 2\d[.\d]* s later \+1 h 2\d.* later \+1 h 4\d/,
+  );
+  t.pass();
 });
 
 t.test('going back keeps the filter and the selection', WITH_BROWSER, async (t) => {

@@ -284,18 +284,18 @@ t.test('--explain prints the table without passwords, and starts nothing', async
   };
   const ofExec = await explain('exec', '--explain', '--dir', 'data');
   for (const line of [
-    `server 1|single|a free port|${join(cwd, 'data')}`,
-    'cache.invalid:6379|server 1|a variable',
-    'jobs.invalid:6379|server 3|an overridden variable',
+    `REDIS_URL (main)|single|a free port|${join(cwd, 'data')}`,
+    'cache.invalid:6379|REDIS_URL|a variable',
+    'jobs.invalid:6379|jobs.invalid:6379|an overridden variable',
     'STAGING_URL|the environment|staging.invalid:6379|the real server',
-    `JOBS_URL|.env.test|${address}|server 2`,
-    'JOBS_URL|.env|jobs.invalid:6379|server 3 (overridden)',
-    'VALKEY_URL|added|server 1',
+    `JOBS_URL|.env.test|${address}|JOBS_URL`,
+    'JOBS_URL|.env|jobs.invalid:6379|jobs.invalid:6379 (overridden)',
+    'VALKEY_URL|added|REDIS_URL',
   ])
     t.match(ofExec, `\n${line}\n`);
   t.match(ofExec, 'a run would be rejected: another process listens at');
   const ofUp = await explain('up', '--explain');
-  t.match(ofUp, '\nJOBS_URL|.env|jobs.invalid:6379|server 2\n');
+  t.match(ofUp, '\nJOBS_URL|.env|jobs.invalid:6379|JOBS_URL\n');
   t.notMatch(ofUp, '.env.test');
   t.equal(connections(), 0);
 });

@@ -97,7 +97,11 @@ export function KeyView({ db, name, onGone, revision, source }: KeyViewProps) {
         </div>
       )}
       {facts?.type === 'none' && (
-        <Empty title="No such key">It has expired, was deleted, or never existed.</Empty>
+        <Empty title="No such key">
+          {live
+            ? 'It has expired, was deleted, or never existed.'
+            : 'It is not among the data of this report.'}
+        </Empty>
       )}
       {value && type !== 'none' && kind === undefined && (
         <Empty title="No viewer for this type">Use the commands of its module.</Empty>

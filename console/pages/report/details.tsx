@@ -1,13 +1,12 @@
-/** One event of the timeline, and what has become of its keys. */
-import { useLayoutEffect, useMemo } from 'preact/hooks';
-import { Bytes, Facts, KeyLink, TypeTag } from '../../components/basics.js';
+/** One event of the timeline. */
+import { useLayoutEffect } from 'preact/hooks';
+import { Facts, KeyLink } from '../../components/basics.js';
 import { IconButton } from '../../components/icons.js';
-import { RecordedKeys } from '../../connection/recorded-keys.js';
-import { counted, duration, exactDuration } from '../../data/format.js';
+import { counted, exactDuration } from '../../data/format.js';
 import type { Report, ReportEvent } from '../../data/setup.js';
 import { textOf } from '../../data/text.js';
 import { offsetText, repeatsText, replyOf, requestText } from './events.js';
-import { linkToEvents, occurrencesOf, touches, withCalls } from './rows.js';
+import { linkToEvents, occurrencesOf, withCalls } from './rows.js';
 
 const MAX_KEYS = 50;
 
@@ -35,7 +34,6 @@ export function Details({ event, onBack, onReveal, onServer, report }: DetailsPr
   const group = isCommand && report.errors[event.error ?? -1];
   const similar = group ? occurrencesOf(report, group) : [];
   const next = similar[similar.indexOf(event) + 1];
-  const keyLines = useMemo(() => <Keys report={report} event={event} />, [event]);
   return (
     <div class="key-view">
       <div class="key-head">
@@ -60,7 +58,7 @@ export function Details({ event, onBack, onReveal, onServer, report }: DetailsPr
         </>
       )}
       {event.kind !== 'note' && <pre class="block">{replyOf(event).text}</pre>}
-      {keyLines}
+      <Keys event={event} />
     </div>
   );
 }
@@ -70,38 +68,22 @@ function titleOf(event: ReportEvent): string {
   return event.kind === 'note' ? textOf(event.text) : 'Message';
 }
 
-function Keys({ event, report }: Pick<DetailsProps, 'event' | 'report'>) {
-  const { server } = event;
-  const data = useMemo(() => new RecordedKeys(report, server), [server]);
+function Keys({ event }: Pick<DetailsProps, 'event'>) {
   const named = withCalls(event).flatMap(({ db, keys }) =>
-    keys.map((name) => [`${db} ${name}`, { db, name, server }] as const),
+    keys.map((name) => [`${db} ${name}`, { db, name, server: event.server }] as const),
   );
   const keys = [...new Map(named)];
   return (
     <>
-      {keys.length > 0 && (
-        <h3>Its keys, {report.isOfTest ? 'at the first error' : 'at the end'}</h3>
-      )}
-      {keys.slice(0, MAX_KEYS).map(([id, key]) => {
-        const found = data.find(key.db, key.name);
-        const uses = report.events?.filter((one) => withCalls(one).some((it) => touches(it, key)));
-        return (
-          <p class="key-line" key={id}>
-            {found ? <KeyLink db={key.db} name={key.name} /> : <Bytes of={key.name} />}
-            {found ? (
-              <TypeTag type={found.type} />
-            ) : (
-              <span>{report.droppedKeys > 0 ? 'not in the report' : 'missing then'}</span>
-            )}
-            {found && (
-              <span>{found.ttlMs < 0 ? 'no expiry' : `expires in ${duration(found.ttlMs)}`}</span>
-            )}
-            <button type="button" class="link" onClick={() => location.assign(linkToEvents(key))}>
-              Show its {counted(uses?.length ?? 0, 'event')}
-            </button>
-          </p>
-        );
-      })}
+      {keys.length > 0 && <h3>Its keys</h3>}
+      {keys.slice(0, MAX_KEYS).map(([id, key]) => (
+        <p class="key-line" key={id}>
+          <KeyLink db={key.db} name={key.name} />
+          <button type="button" class="link" onClick={() => location.assign(linkToEvents(key))}>
+            Show its events
+          </button>
+        </p>
+      ))}
       {keys.length > MAX_KEYS && (
         <p class="muted">and {counted(keys.length - MAX_KEYS, 'more key')}</p>
       )}
