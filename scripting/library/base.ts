@@ -22,12 +22,14 @@ import { Bytes } from '../machine/sizes.js';
 import { Table } from '../machine/table.js';
 import { Thread } from '../machine/thread.js';
 import {
+  type DirectBody,
   isTrue,
   type LuaValue,
   type NativeBody,
   NativeFunction,
   type TableStep,
   Userdata,
+  withDirect,
 } from '../machine/values.js';
 import { INSECURE } from './insecure-api.js';
 import { loaders } from './load.js';
@@ -82,7 +84,19 @@ const tonumber: NativeBody = (thread) => {
   return thread.answer(parseInBase(text, base));
 };
 
-const type: NativeBody = (thread) => thread.answer(typeName(checkAny(thread, 1)));
+/** A longer text must count against the script's budget. */
+const SHORT_TEXT = 64;
+
+const plainNumber: DirectBody = (count, x) => {
+  if (count !== 1) return null;
+  if (typeof x === 'number') return x;
+  return typeof x === 'string' && x.length < SHORT_TEXT ? parseNumber(x) : null;
+};
+
+const type = withDirect(
+  (thread) => thread.answer(typeName(checkAny(thread, 1))),
+  (_, x) => typeName(x),
+);
 
 const assert: NativeBody = (thread) => {
   if (!isTrue(checkAny(thread, 1))) {
@@ -323,7 +337,7 @@ export function openBase(machine: Machine, insecure: boolean): void {
     rawset,
     select,
     setmetatable,
-    tonumber,
+    tonumber: withDirect(tonumber, plainNumber),
     tostring,
     type,
     unpack,

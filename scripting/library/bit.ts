@@ -4,39 +4,49 @@ import { checkNumber, register } from '../auxiliary/arguments.js';
 import type { Machine } from '../machine/machine.js';
 import { Table } from '../machine/table.js';
 import type { Thread } from '../machine/thread.js';
-import type { NativeBody } from '../machine/values.js';
+import { type NativeBody, withDirect } from '../machine/values.js';
 
 const DOUBLE = new Float64Array(1);
 const WORDS = new Int32Array(DOUBLE.buffer);
 /** Adding this to a double moves its nearest integer into the low word. */
 const MAGIC = 2 ** 52 + 2 ** 51;
 
-/** Reads argument `i` as 32 bits: the low bits of the nearest integer, ties to even. */
-function checkBits(thread: Thread, i: number): number {
-  const value = checkNumber(thread, i);
-  if ((value | 0) === value) return value;
+/** The low 32 bits of the nearest integer, ties to even. */
+function bitsOf(value: number): number {
+  if ((value | 0) === value) return value | 0;
   DOUBLE[0] = value + MAGIC;
   return WORDS[0] ?? 0;
 }
 
+const checkBits = (thread: Thread, i: number): number => bitsOf(checkNumber(thread, i));
+
 function combine(join: (x: number, y: number) => number): NativeBody {
-  return (thread) => {
+  const body: NativeBody = (thread) => {
     const { argc } = thread;
     let bits = checkBits(thread, 1);
     for (let i = 2; i <= argc; i++) bits = join(bits, checkBits(thread, i));
-    return thread.answer(bits | 0);
+    return thread.answer(bits);
   };
+  return withDirect(body, (count, x, y) =>
+    count === 2 && typeof x === 'number' && typeof y === 'number'
+      ? join(bitsOf(x), bitsOf(y))
+      : null,
+  );
 }
 
 function shift(move: (x: number, by: number) => number): NativeBody {
-  return (thread) => {
-    const bits = checkBits(thread, 1);
-    return thread.answer(move(bits, checkBits(thread, 2) & 31) | 0);
-  };
+  const moved = (x: number, by: number): number => move(bitsOf(x), bitsOf(by) & 31) | 0;
+  return withDirect(
+    (thread) => thread.answer(moved(checkNumber(thread, 1), checkNumber(thread, 2))),
+    (_, x, by) => (typeof x === 'number' && typeof by === 'number' ? moved(x, by) : null),
+  );
 }
 
 function unary(change: (x: number) => number): NativeBody {
-  return (thread) => thread.answer(change(checkBits(thread, 1)) | 0);
+  return withDirect(
+    (thread) => thread.answer(change(checkBits(thread, 1))),
+    (_, x) => (typeof x === 'number' ? change(bitsOf(x)) : null),
+  );
 }
 
 const tohex: NativeBody = (thread) => {

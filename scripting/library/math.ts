@@ -4,32 +4,41 @@ import { argumentError, checkInt, checkNumber, fail, register } from '../auxilia
 import type { Machine } from '../machine/machine.js';
 import { power } from '../machine/operators.js';
 import { Table } from '../machine/table.js';
-import type { NativeBody } from '../machine/values.js';
+import { type NativeBody, withDirect } from '../machine/values.js';
 import type { ScriptRandom } from './script-random.js';
 
 /** Makes a function of one number. */
 function unary(compute: (x: number) => number): NativeBody {
-  return (thread) => thread.answer(compute(checkNumber(thread, 1)));
+  return withDirect(
+    (thread) => thread.answer(compute(checkNumber(thread, 1))),
+    (_, x) => (typeof x === 'number' ? compute(x) : null),
+  );
 }
 
 function binary(compute: (x: number, y: number) => number): NativeBody {
-  return (thread) => {
-    const x = checkNumber(thread, 1);
-    return thread.answer(compute(x, checkNumber(thread, 2)));
-  };
+  return withDirect(
+    (thread) => thread.answer(compute(checkNumber(thread, 1), checkNumber(thread, 2))),
+    (_, x, y) => (typeof x === 'number' && typeof y === 'number' ? compute(x, y) : null),
+  );
 }
 
 /** Makes `max` or `min`: returns the first argument that no later one beats. */
-function extreme(beats: (x: number, best: number) => boolean): NativeBody {
-  return (thread) => {
+function extreme(sign: 1 | -1): NativeBody {
+  const body: NativeBody = (thread) => {
     const { argc } = thread;
     let best = checkNumber(thread, 1);
     for (let i = 2; i <= argc; i++) {
       const x = checkNumber(thread, i);
-      if (beats(x, best)) best = x;
+      if (sign * x > sign * best) best = x;
     }
     return thread.answer(best);
   };
+  return withDirect(body, (count, x, y, z) => {
+    if (typeof x !== 'number' || typeof y !== 'number') return null;
+    const best = sign * y > sign * x ? y : x;
+    if (count === 2) return best;
+    return typeof z !== 'number' ? null : sign * z > sign * best ? z : best;
+  });
 }
 
 /** `x * 2^exponent`, in steps that neither overflow nor round before the last. */
@@ -123,8 +132,8 @@ export function openMath(machine: Machine, random: ScriptRandom): void {
     pow: binary(power),
     deg: unary((x) => x / (Math.PI / 180)),
     rad: unary((x) => x * (Math.PI / 180)),
-    max: extreme((x, best) => x > best),
-    min: extreme((x, best) => x < best),
+    max: extreme(1),
+    min: extreme(-1),
     frexp,
     ldexp,
     modf,

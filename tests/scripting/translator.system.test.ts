@@ -161,3 +161,39 @@ t.test('a region gets hot by repetition within a script, and only slowly by runs
   t.ok(repeated.entries > 1270);
   t.equal(passed.entries, 10);
 });
+
+t.test('a direct call of a library function gives what its body gives', async (t) => {
+  const script = (name: string) => `
+    local f, out = ${name}, {}
+    local values = {0, -0.0, 1, 2, -1, 2.5, 33, 2^31, 2^53, 0/0, 1/0, '2', 'abc', false, {}, nil}
+    local function text(ok, x, y) return tostring(ok) .. type(x) .. (type(x) == 'table' and '' or tostring(x)) .. tostring(y) end
+    local function same(...) return ... end
+    for i = 1, 16 do local x = values[i]
+      out[#out + 1] = text(pcall(function() local r = f(x) return r end))
+      for j = 1, 16 do local y = values[j]
+        out[#out + 1] = text(pcall(function() return same(f(x, y)) end))
+        for _, k in ipairs({3, 4, 10, 12, 16}) do
+          out[#out + 1] = text(pcall(function() local r = f(x, same(y, values[k])) return r end))
+          out[#out + 1] = text(pcall(function() local r = f(x, y, (same(values[k]))) return r end))
+        end
+      end
+    end
+    return table.concat(out, ' ')`;
+  const names = {
+    'math.': 'abs floor sqrt deg fmod pow max min',
+    'bit.': 'tobit bnot bswap band bor bxor lshift rshift arshift rol',
+    'string.': 'byte sub len',
+    '': 'type tonumber',
+  };
+  const [translating, interpreter] = [0, Infinity].map((hotEntries) => engineWith({ hotEntries }));
+  for (const [library, members] of Object.entries(names))
+    for (const name of members.split(' ')) {
+      const [actual, expected] = [translating, interpreter].map((one) =>
+        evaluate(one, script(library + name)),
+      );
+      t.ok(actual === expected && expected.length > 20_000, name);
+    }
+  const replaced = `local math = {floor = math.floor} local sum = 0
+    for i = 1, 100 do sum = sum + math.floor(1.5) if i == 50 then math.floor = function() return 10 end end end return sum`;
+  t.match(evaluate(translating, replaced), /\b550\b/);
+});

@@ -15,7 +15,13 @@ import { replaceEach, TextBuilder } from '../../auxiliary/text-builder.js';
 import type { Machine } from '../../machine/machine.js';
 import { Table } from '../../machine/table.js';
 import type { Thread } from '../../machine/thread.js';
-import { Closure, type NativeBody } from '../../machine/values.js';
+import {
+  Closure,
+  type DirectBody,
+  type LuaValue,
+  type NativeBody,
+  withDirect,
+} from '../../machine/values.js';
 import { format } from './format.js';
 import { patternFunctions } from './search.js';
 
@@ -35,7 +41,13 @@ function positionFrom(position: number, length: number): number {
   return Math.max(position, 0);
 }
 
-const len: NativeBody = (thread) => thread.answer(checkString(thread, 1).length);
+const isPosition = (at: LuaValue, text: string): at is number =>
+  typeof at === 'number' && (at | 0) === at && at >= 1 && at <= text.length;
+
+const len = withDirect(
+  (thread) => thread.answer(checkString(thread, 1).length),
+  (_, text) => (typeof text === 'string' ? text.length : null),
+);
 
 const sub: NativeBody = (thread) => {
   const text = checkString(thread, 1);
@@ -43,6 +55,11 @@ const sub: NativeBody = (thread) => {
   const to = positionFrom(optionalInteger(thread, 3, -1), text.length);
   return thread.answer(from <= to ? text.slice(from < 1 ? 0 : from - 1, to) : '');
 };
+
+const plainSub: DirectBody = (_, text, from, to) =>
+  typeof text === 'string' && isPosition(from, text) && isPosition(to, text)
+    ? text.slice(from - 1, to)
+    : null;
 
 /** Reads the first argument, and accounts for a copy of it. */
 function wholeString(thread: Thread): string {
@@ -88,6 +105,11 @@ const byte: NativeBody = (thread) => {
   return count;
 };
 
+const plainByte: DirectBody = (count, text, at, to) =>
+  typeof text === 'string' && isPosition(at, text) && (count === 2 || to === at)
+    ? text.charCodeAt(at - 1)
+    : null;
+
 const char: NativeBody = (thread) => {
   const { argc } = thread;
   let text = '';
@@ -118,7 +140,7 @@ export function openString(machine: Machine): void {
   const { find, gmatch, gsub, match } = patternFunctions();
   const searching = { find, gfind: gmatch, gmatch, gsub, match };
   register(library, {
-    byte,
+    byte: withDirect(byte, plainByte),
     char,
     dump,
     format,
@@ -126,7 +148,7 @@ export function openString(machine: Machine): void {
     lower,
     rep,
     reverse,
-    sub,
+    sub: withDirect(sub, plainSub),
     upper,
     ...searching,
   });
