@@ -251,11 +251,14 @@ export async function checkAuthors(t: Test, runner: Runner, setup: 'exec' | 'pre
     'this test: get name: old',
     'this test, during the later test "follows", late: set name new: old > new',
   ]);
-  t.strictSame(linesIn('block-hooked').slice(-3), [
+  // mocha gives its verdict before the cleanup.
+  const cleanup = runner.kind === 'mocha' ? [] : ['a hook, late: del name: hooked > none'];
+  const hooked = [
     'a hook: set name hooked: own > hooked',
     'this test: get name: hooked',
-    'a hook, late: del name: hooked > none',
-  ]);
+    ...cleanup,
+  ];
+  t.strictSame(linesIn('block-hooked').slice(-hooked.length), hooked);
   t.equal((await run(command, { ...env, IS_FIXED: 1 })).code, 0);
   t.strictSame(readdirSync(join(cwd, 'reports')), ['earlier']);
 }
