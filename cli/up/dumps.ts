@@ -3,8 +3,9 @@
  * The record of `up` has a stamp for each file that the servers have read or written.
  */
 import { hash } from 'node:crypto';
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { withFile } from '../../persistence/disk.js';
+import { SystemDisk } from '../../persistence/system-disk.js';
 import { lastUp } from '../../project/development.js';
 import { isThere } from '../../runtime/probes.js';
 import type { ExecArguments } from '../exec/arguments.js';
@@ -19,14 +20,11 @@ const pathIn = ({ plan: { config } }: ExecSetup, name: 'appenddirname' | 'dbfile
 
 /** The start of a file has the time of its save, and survives a copy of the whole directory. Empty if the file is missing. */
 function stampOf(path: string): string {
-  if (!isThere(path)) return '';
-  const [file, head] = [openSync(path, 'r'), Buffer.alloc(4096)];
-  try {
-    readSync(file, head);
-    return `${fstatSync(file).size} ${hash('sha256', head).slice(0, 16)}`;
-  } finally {
-    closeSync(file);
-  }
+  const [disk, head] = [new SystemDisk(), Buffer.alloc(4096)];
+  const size = disk.stat(path)?.size;
+  if (size === undefined) return '';
+  withFile(disk, path, 'r', (file) => file.read(head, 0));
+  return `${size} ${hash('sha256', head).slice(0, 16)}`;
 }
 
 /** @throws {Error} When a server would start without reading such a file, or the record cannot tell whose some data is. */

@@ -14,6 +14,8 @@ export interface Target {
   readonly origin: string;
   /** Null to be the default user, or that of a client certificate. */
   readonly login: ConsoleLogin | null;
+  /** Whether the server has ever accepted this page. */
+  wasReached?: boolean;
 }
 
 /** A server cannot be reached, or has stopped answering. */
@@ -35,9 +37,6 @@ const MAX_MESSAGE_BYTES = 1024 * 1024;
 export const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 10_000;
 
-/** The servers that have accepted this page. */
-const reached = new Set<string>();
-
 export class Channel {
   /** Resolves to the reply of HELLO. */
   readonly opened: Promise<ReplyValue>;
@@ -51,11 +50,12 @@ export class Channel {
 
   /** @param name - For CLIENT LIST. */
   constructor(
-    { login, origin }: Target,
+    target: Target,
     name: string,
     listener: ChannelListener,
     maxReplyBytes = MAX_REPLY_BYTES,
   ) {
+    const { login, origin } = target;
     this.listener = listener;
     this.maxReplyBytes = maxReplyBytes;
     this.socket = new WebSocket(socketUrl(origin, 'resp'));
@@ -64,18 +64,18 @@ export class Channel {
     this.socket.onclose = () => this.fail(new Outage('The connection to the server was lost.'));
     const auth = login === null ? [] : ['AUTH', login.user, login.password];
     this.socket.onopen = () => this.send([['HELLO', 3, ...auth, 'SETNAME', name]]);
-    this.opened = this.greet(listener, new URL(origin).host);
+    this.opened = this.greet(listener, target);
   }
 
   /** Takes the first reply, and then hands over to the listener. */
-  private greet(listener: ChannelListener, host: string): Promise<ReplyValue> {
+  private greet(listener: ChannelListener, target: Target): Promise<ReplyValue> {
     const timer = setTimeout(() => this.fail(new Outage(NO_ANSWER)), CONNECT_TIMEOUT_MS);
     // A browser does not tell a page why a WebSocket was rejected.
-    const unreachable = `Cannot connect to ${host}. The server is down${reached.has(host) ? '' : ', or rejects this page: see http-origins and tls-auth-clients'}.`;
+    const unreachable = `Cannot connect to ${new URL(target.origin).host}. The server is down${target.wasReached ? '' : ', or rejects this page: see http-origins and tls-auth-clients'}.`;
     return new Promise<ReplyValue>((resolve, reject) => {
       this.listener = {
         received: (value) => {
-          reached.add(host);
+          target.wasReached = true;
           if (value instanceof ReplyError) return this.fail(value);
           this.listener = listener;
           resolve(value as ReplyValue);

@@ -1,5 +1,5 @@
 /**
- * Runs the code blocks of each page in order, in a project that has the packed package. CONTRIBUTING.md has the rules.
+ * Runs the code blocks of each page in order, in a project that has the packed package. The rules are in docs/development/testing.md.
  * Pages that use Valkey's programs wait for servers, and are left to the long run. `PAGE=docs/security.md` runs one page.
  */
 
