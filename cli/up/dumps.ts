@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
-import { withFile } from '../../persistence/disk.js';
+import { readHead } from '../../persistence/disk.js';
 import { SystemDisk } from '../../persistence/system-disk.js';
 import { lastUp } from '../../project/development.js';
 import { isThere } from '../../runtime/probes.js';
@@ -20,11 +20,11 @@ const pathIn = ({ plan: { config } }: ExecSetup, name: 'appenddirname' | 'dbfile
 
 /** The start of a file has the time of its save, and survives a copy of the whole directory. Empty if the file is missing. */
 function stampOf(path: string): string {
-  const [disk, head] = [new SystemDisk(), Buffer.alloc(4096)];
+  const disk = new SystemDisk();
   const size = disk.stat(path)?.size;
-  if (size === undefined) return '';
-  withFile(disk, path, 'r', (file) => file.read(head, 0));
-  return `${size} ${hash('sha256', head).slice(0, 16)}`;
+  return size === undefined
+    ? ''
+    : `${size} ${hash('sha256', readHead(disk, path, 4096)).slice(0, 16)}`;
 }
 
 /** @throws {Error} When a server would start without reading such a file, or the record cannot tell whose some data is. */
