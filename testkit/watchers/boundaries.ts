@@ -65,9 +65,9 @@ export interface TestListener {
    * Before a hook, and before the code of a test. Call it in the asynchronous context that will run that code.
    *
    * @param title - As its verdict would have it.
-   * @param test - Missing for a hook.
+   * @param test - Missing for a hook, unless the test will inherit the hook's context.
    */
-  enter(title: string, test?: object): void;
+  enter(title: string, test?: object, isHook?: boolean): void;
   /** At each error, before any cleanup. What has not begun, such as a block, counts from `idleSinceMs`. */
   fail(test: object): void;
   /** @param verdict - Only if it has failed for good. */

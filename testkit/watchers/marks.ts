@@ -44,11 +44,10 @@ export class TestMarks {
     this.write.install();
   }
 
-  /** @param attempt - Undefined for a hook. */
-  enter(title: string, attempt: Attempt | undefined): void {
+  enter(title: string, attempt: Attempt | undefined, isHook: boolean): void {
     this.running = attempt;
     this.context.enterWith(attempt && { attempt, title, strays: 0 });
-    this.add(attempt, { title });
+    this.add(isHook ? undefined : attempt, { title });
   }
 
   leave(attempt: Attempt | undefined): void {

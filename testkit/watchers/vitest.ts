@@ -82,7 +82,7 @@ export function watchVitest(worker: VitestWorker, tests: TestListener): void {
     if (task.type === 'suite') onSet(tests, result, 'errors', () => tests.fail(task));
     else watchAttempts(task, result, tests, () => running.set(task, result.errors?.length ?? 0));
     const enter = (state?: string): void =>
-      tests.enter(titleOf(task), state === 'run' || task.type === 'suite' ? undefined : task);
+      tests.enter(titleOf(task), task.type === 'suite' ? undefined : task, state === 'run');
     result.hooks ??= {};
     for (const kind of task.type === 'suite'
       ? ['beforeAll', 'afterAll']

@@ -157,8 +157,8 @@ export class TestWatcher implements FollowedTests {
         attempts.delete(test);
         attemptOf(test, startMs);
       },
-      enter: (title: string, test?: object) => {
-        marks.enter(title, test && attemptOf(test));
+      enter: (title: string, test?: object, isHook = false) => {
+        marks.enter(title, test && attemptOf(test), isHook);
         for (const reports of earlier) orElse(undefined, () => reports.retire(title, source()));
       },
       fail: (test: object) => attemptOf(test).capture(reporters(), realm.process.env),
