@@ -113,7 +113,7 @@ t.test(
     await shows(page, 'dialog', /Time to live/);
     await call('EXPIRE', 'k', 900);
     await save(page, '60');
-    await shows(page, 'dialog', /changed the expiry/);
+    await shows(page, 'dialog', /The expiry has changed/);
     await call('EXPIRE', 'k', 800);
     await press(page, 'Save anyway');
     await untilReply(() => call('TTL', 'k'), /^60$/);
