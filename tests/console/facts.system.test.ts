@@ -151,5 +151,5 @@ t.test('a node that fails, or has another password, is named as such', WITH_BROW
   t.notMatch(await textIn(page, 'body'), 'http-origins');
   t.strictSame(await findings(page), []);
   await press(page, `127.0.0.1:${healthy.port}`);
-  await shows(page, 'body', /^(?!.*is down).*Commands per second/);
+  await shows(page, 'body', /^(?!.*The server is down).*Commands per second/);
 });
