@@ -5,7 +5,7 @@
 import { EventClass } from '../datatypes/command/call.js';
 import type { Database } from '../datatypes/keyspace/database.js';
 import { OnExpiry } from '../datatypes/keyspace/expired-keys.js';
-import type { Keyspace } from '../datatypes/keyspace/keyspace.js';
+import { type Keyspace, NO_SAMPLES } from '../datatypes/keyspace/keyspace.js';
 import { NO_OBSERVER } from '../datatypes/keyspace/observer.js';
 import type { Ref } from '../datatypes/store/arena.js';
 import { dumpValue } from '../persistence/dump-commands.js';
@@ -30,17 +30,18 @@ export function withData<T>(server: Server, work: () => T): T {
   }
 }
 
-/** Runs `work` without keyspace events or statistics. Expired keys are hidden, but not deleted. */
+/** Runs `work` without keyspace events, statistics or new memos. Expired keys are hidden, but not deleted. */
 export function unobserved<T>(keyspace: Keyspace, work: () => T): T {
-  const { observer, onExpiry, stats } = keyspace;
-  const { hits, misses } = stats;
+  const { heavyReads, observer, onExpiry, stats } = keyspace;
+  const { hits, memoHits, misses } = stats;
+  keyspace.heavyReads = NO_SAMPLES;
   keyspace.observer = NO_OBSERVER;
   keyspace.onExpiry = OnExpiry.hide;
   try {
     return work();
   } finally {
-    Object.assign(keyspace, { observer, onExpiry });
-    Object.assign(stats, { hits, misses });
+    Object.assign(keyspace, { heavyReads, observer, onExpiry });
+    Object.assign(stats, { hits, memoHits, misses });
   }
 }
 

@@ -6,8 +6,8 @@
  * reply refers to the block, and retains it until it is written.
  */
 
-import { copied, withView } from './bytes/byte-views.js';
-import { concatParts, moveBytes } from './bytes/native-copy.js';
+import { copied, LONG_COPY_BYTES, withView } from './bytes/byte-views.js';
+import { concatParts, copyLong, moveBytes } from './bytes/native-copy.js';
 
 /** The arena, as far as replies need it: it keeps a block alive while a reply that refers to it is being written. */
 export interface BlockHolder {
@@ -121,9 +121,22 @@ export class ReplyBuffer {
     if (length > BUFFER_BYTES) return this.addCopy(bytes, 0, length);
     this.room(length);
     const { buffer, at } = this;
-    if (length > SHORT_BYTES) buffer.set(bytes, at);
+    if (length >= LONG_COPY_BYTES) copyLong(bytes, 0, length, buffer, at);
+    else if (length > SHORT_BYTES) buffer.set(bytes, at);
     else for (let i = 0; i < length; i++) buffer[at + i] = bytes[i] as number;
     this.at = at + length;
+  }
+
+  /** Fills `target` with the last bytes of the pending replies. */
+  copyLast(target: Uint8Array): void {
+    let missing = Math.max(0, target.length - (this.at - this.start));
+    copyLong(this.buffer, this.at - (target.length - missing), this.at, target, missing);
+    for (let i = this.parts.length - 1; missing > 0; i--) {
+      const { bytes } = this.parts[i] as ReplyPart;
+      const length = Math.min(missing, bytes.length);
+      missing -= length;
+      copyLong(bytes, bytes.length - length, bytes.length, target, missing);
+    }
   }
 
   /** As `raw`, of bytes that never change: long ones are sent without a copy. */

@@ -339,7 +339,13 @@ export class Server {
     this.scripts.cache.evicted = 0;
     for (const entry of this.commands.all) entry.resetStats();
     keyspace.activeExpiry.resetStats();
-    Object.assign(keyspace.stats, { hits: 0, misses: 0, expired: 0, expiredFields: 0 });
+    Object.assign(keyspace.stats, {
+      hits: 0,
+      misses: 0,
+      expired: 0,
+      expiredFields: 0,
+      memoHits: 0,
+    });
   }
 
   /** Stops listening, and all work in the background. Clients stay, and their requests still run. */

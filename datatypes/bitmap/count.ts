@@ -5,6 +5,7 @@ import { block, integer, key, keyArg, oneOf, word } from '../../protocol/spec.js
 import type { Change } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { command } from '../command/command.js';
+import { COMPUTED, memoized } from '../command/memoized.js';
 import { isReversed } from '../command/options.js';
 import { NONE } from '../store/arena.js';
 import { BitopsWasm } from '../store/bitops-wasm.js';
@@ -92,7 +93,7 @@ export const bitcount = command(
     ],
     summary: 'Counts the 1 bits in a string or a range of it.',
   },
-  (call) => {
+  memoized((call) => {
     const range = readRange(call, 2);
     const ref = asString(call, call.read(1));
     if (ref === NONE || range.reversed) return call.reply.integer(0);
@@ -102,7 +103,7 @@ export const bitcount = command(
     if (first > last) return call.reply.integer(0);
     const wasm = call.keyspace.singleton(BitopsWasm);
     call.reply.integer(countBits(wasm, value.bytes, value.start, first, last));
-  },
+  }, COMPUTED),
   { takesFastPath: true },
 );
 

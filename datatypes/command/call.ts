@@ -149,6 +149,11 @@ export abstract class Call extends RequestArguments {
     return true;
   }
 
+  /** A number that is equal for two calls if their syntax and semantics are the same. */
+  get dialect(): number {
+    return 0;
+  }
+
   /** Whether the request comes from a primary that is not valkey-ts. */
   get isFromForeignPrimary(): boolean {
     return false;

@@ -14,6 +14,7 @@ import type { Versioned } from '../../protocol/versions.js';
 import type { RequestArguments } from '../command/arguments.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
+import { COMPUTED, memoized } from '../command/memoized.js';
 import { readSortedSet } from '../sorted-set/value.js';
 import { UNIT_ARGUMENT, UPPERCASE_UNITS } from './distance.js';
 import { type RadiusForm, readRadiusSearch } from './options.js';
@@ -113,7 +114,7 @@ const georadiusRo = command(
     changes: [UPPERCASE_UNITS, { since: '6.2.0', needsKeyOfType: 'zset' }],
     summary: 'Returns the members within a radius of a point.',
   },
-  (call) => search(call, { radiusAt: 4, stores: false }),
+  memoized((call) => search(call, { radiusAt: 4, stores: false }), COMPUTED),
 );
 
 const georadiusbymember = command(
@@ -159,7 +160,7 @@ const georadiusbymemberRo = command(
     changes: [UPPERCASE_UNITS, { since: '7.0.0', needsKeyOfType: 'zset' }],
     summary: 'Returns the members within a radius of another member.',
   },
-  (call) => search(call, { radiusAt: 3, stores: false }),
+  memoized((call) => search(call, { radiusAt: 3, stores: false }), COMPUTED),
 );
 
 export const GEO_RADIUS_COMMANDS: readonly Command[] = [

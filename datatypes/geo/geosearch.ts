@@ -1,6 +1,7 @@
 /** GEOSEARCH and GEOSEARCHSTORE. */
 import { block, double, integer, key, keyArg, oneOf, text, word } from '../../protocol/spec.js';
 import { type Command, command } from '../command/command.js';
+import { COMPUTED, memoized } from '../command/memoized.js';
 import { readSortedSet } from '../sorted-set/value.js';
 import { UNIT_ARGUMENT, UPPERCASE_UNITS } from './distance.js';
 import { readSearch } from './options.js';
@@ -56,10 +57,10 @@ const geosearch = command(
     changes: [UPPERCASE_UNITS],
     summary: 'Returns the members inside a circle, a box or a polygon.',
   },
-  (call) => {
+  memoized((call) => {
     const set = readSortedSet(call, 1);
     runSearch(call, set, readSearch(call, set, 0), 'geosearch');
-  },
+  }, COMPUTED),
   { takesFastPath: true },
 );
 

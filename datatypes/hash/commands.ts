@@ -4,6 +4,7 @@ import { wrongArity } from '../../protocol/refusals/common.js';
 import { block, type CommandSpec, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { memoized } from '../command/memoized.js';
 import { HASH_EXPIRY_COMMANDS, listForFound, propagateFields } from './expiry.js';
 import { HASH_INCREMENT_COMMANDS } from './increment.js';
 import { hrandfield } from './random.js';
@@ -156,14 +157,14 @@ const hgetall = command(
     since: '2.0.0',
     summary: 'Returns all fields of a hash with their values.',
   },
-  (call) => {
+  memoized((call) => {
     const hash = readHash(call, 1);
     call.reply.map(hash.visibleSize);
     hash.forEach((field, value) => {
       replyView(call, field);
       replyView(call, value);
     });
-  },
+  }),
   FAST_PATH,
 );
 
@@ -174,13 +175,13 @@ const hkeys = command(
     since: '2.0.0',
     summary: 'Lists the fields of a hash.',
   },
-  (call) => {
+  memoized((call) => {
     const hash = readHash(call, 1);
     call.reply.array(hash.visibleSize);
     hash.forEach((field) => {
       replyView(call, field);
     });
-  },
+  }),
   FAST_PATH,
 );
 
@@ -191,13 +192,13 @@ const hvals = command(
     since: '2.0.0',
     summary: 'Lists the values of a hash.',
   },
-  (call) => {
+  memoized((call) => {
     const hash = readHash(call, 1);
     call.reply.array(hash.visibleSize);
     hash.forEach((_field, value) => {
       replyView(call, value);
     });
-  },
+  }),
   FAST_PATH,
 );
 

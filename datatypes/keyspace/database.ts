@@ -3,7 +3,7 @@
  *
  * A database has four tables of the same entries: all keys, keys with an expire time, hashes that have fields with one,
  * and keys that a module goes through. All changes go through this class. It keeps the tables consistent, deletes expired
- * keys on lookup, and tells the keyspace's observer and a running snapshot.
+ * keys on lookup, and tells the keyspace's observer, its reply memos and a running snapshot.
  */
 
 import { copyBytes, NO_BYTES } from '../../protocol/bytes/byte-views.js';
@@ -220,6 +220,7 @@ export class Database {
 
   /** Puts entry `next` in the place of `ref`, of which it is a copy. */
   replaceMoved(hash: number, ref: Ref, next: Ref): void {
+    this.keyspace.memos?.advance(next);
     this.keyspace.snapshot?.beforeInsert(next, ref);
     this.keys.replace(hash, ref, next);
     if (this.entries.hasExpiry(next)) this.expires.replace(hash, ref, next);
@@ -284,6 +285,7 @@ export class Database {
   /** Removes all keys in constant time. The caller must release the entries of the returned table. */
   detachAll(): KeyDict {
     const { keys } = this;
+    this.keyspace.memos = null;
     this.expires.clear();
     this.keysWithVolatileFields.clear();
     this.listedKeys.clear();
@@ -319,9 +321,14 @@ export class Database {
       this.keyspace.observer.missed(this, bytes, start, end);
       return NONE;
     }
+    this.countHit(ref, touches);
+    return ref;
+  }
+
+  /** The effects of a read that has found this entry. */
+  countHit(ref: Ref, touches: boolean): void {
     this.keyspace.stats.hits++;
     if (touches) this.touch(ref);
-    return ref;
   }
 
   /**
@@ -336,14 +343,16 @@ export class Database {
       this.expire(hash, ref);
       return NONE;
     }
-    if (this.keyspace.snapshot !== null) this.keyspace.snapshot.beforeChange(this, ref);
+    this.beforeChange(ref);
     if (touches) this.touch(ref);
     return ref;
   }
 
   /** Must be called before the value of an entry changes, unless `findForWrite` returned the entry. */
   beforeChange(ref: Ref): void {
-    this.keyspace.snapshot?.beforeChange(this, ref);
+    const { memos, snapshot } = this.keyspace;
+    if (memos !== null) memos.advance(ref);
+    if (snapshot !== null) snapshot.beforeChange(this, ref);
   }
 
   /** As `findForRead`, without counting and without updating the access word. */
@@ -452,7 +461,7 @@ export class Database {
   private findToReplace(hash: number, key: Uint8Array, keyStart: number, keyEnd: number): Ref {
     const ref = this.keys.find(hash, key, keyStart, keyEnd);
     if (ref === NONE) return NONE;
-    if (this.keyspace.snapshot !== null) this.keyspace.snapshot.beforeChange(this, ref);
+    this.beforeChange(ref);
     if (!this.entries.hasExpiry(ref) || !this.hasExpired(ref)) return ref;
     if (this.keyspace.onExpiry !== OnExpiry.remove) return ref;
     this.expire(hash, ref);
@@ -466,6 +475,7 @@ export class Database {
    */
   putEntry(hash: number, previous: Ref, next: Ref): void {
     if (previous !== NONE) this.beforeChange(previous);
+    this.keyspace.memos?.advance(next);
     this.keyspace.snapshot?.beforeInsert(next, NONE);
     const hadExpiry = previous !== NONE && this.entries.hasExpiry(previous);
     const hasExpiry = this.entries.hasExpiry(next);

@@ -24,6 +24,7 @@ import { type FreeStep, LazyFree } from './lazy-free.js';
 import { AccessClock } from './lru-lfu.js';
 import { type KeyspaceObserver, NO_OBSERVER } from './observer.js';
 import { isLazy, RemovalReason } from './removal-reason.js';
+import type { ReplyMemos } from './reply-memos.js';
 import type { KeyspaceSettings } from './settings.js';
 import type { Schedule } from './slices.js';
 import type { SnapshotGuard } from './snapshot-guard.js';
@@ -31,12 +32,17 @@ import type { SnapshotGuard } from './snapshot-guard.js';
 /** Values with up to this many elements are never freed in the background: freeing them takes no time worth saving. */
 const MAX_FREED_AT_ONCE = 64;
 
+/** A value of `Keyspace.heavyReads` that stays negative. */
+export const NO_SAMPLES = -(2 ** 30);
+
 export interface KeyspaceStats {
   hits: number;
   misses: number;
   expired: number;
   /** Hash fields that expired. */
   expiredFields: number;
+  /** Reads that a memo has answered. */
+  memoHits: number;
 }
 
 export interface KeyspaceParts {
@@ -69,12 +75,18 @@ export class Keyspace {
   listedTypes = 0;
   /** By type code, the function that returns a value's terms for `Database.termIndex`. Only listed types have one. */
   readonly termsOfType: (((value: Collection) => Iterable<IndexTerm>) | undefined)[] = [];
-  readonly stats: KeyspaceStats = { hits: 0, misses: 0, expired: 0, expiredFields: 0 };
+  readonly stats: KeyspaceStats = { hits: 0, misses: 0, expired: 0, expiredFields: 0, memoHits: 0 };
 
   /** Slots whose keys clients must not see; null without `cluster-enabled`. */
   readonly hiddenSlots: HiddenSlots | null;
   /** The snapshot in progress, or null. */
   snapshot: SnapshotGuard | null = null;
+  /** Null while no heavy read is watched. Setting it to null is always safe. */
+  memos: ReplyMemos | null = null;
+  /** Counts heavy reads, to choose a sample of them for `memos`. None is chosen while it is negative. */
+  heavyReads = 0;
+  /** For tests: every read that can have a memo gets one, and runs anyway, to be compared with it. */
+  checksMemos = false;
 
   /**
    * The hash and the slot of the current command's first key, if the server has computed them ahead of time. It is a
@@ -160,6 +172,21 @@ export class Keyspace {
   /** Increments the reference count of the value of `ref`, for a second entry with the same value. */
   retainValue(ref: Ref): void {
     this.arena.retain(this.entries.value(ref));
+  }
+
+  /** Removes the memos that were not used since the last call. */
+  sweepMemos(): void {
+    this.heavyReads = 0;
+    this.memos?.sweep();
+    if (this.memos?.count === 0) this.memos = null;
+  }
+
+  /** Frees the memory of all memos, and makes no more until the next sweep. Returns false if there were none. */
+  giveUpMemos(): boolean {
+    if (this.memos === null) return false;
+    this.memos = null;
+    this.heavyReads = NO_SAMPLES;
+    return true;
   }
 
   /** Ends all background work. Memory that was still to be freed is freed now. */

@@ -8,6 +8,8 @@ export interface KeyspaceSettings {
   readonly maxmemoryPolicy: string;
   /** The maximum length of a string, in bytes. */
   readonly protoMaxBulkLen: number;
+  /** In bytes; 0 turns the memos off. */
+  readonly replyMemosMaxSize: number;
   readonly lazyfreeLazyEviction: boolean;
   readonly lazyfreeLazyExpire: boolean;
   readonly lazyfreeLazyServerDel: boolean;

@@ -5,6 +5,7 @@ import { NO_SUCH_KEY } from '../../protocol/refusals/common.js';
 import { type CommandSpec, integer, key, keyArg, text } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { memoized } from '../command/memoized.js';
 import { NONE } from '../store/arena.js';
 import { Type } from '../store/entry.js';
 import { blmove, brpoplpush, lmove, rpoplpush } from './move.js';
@@ -131,7 +132,7 @@ const lrange = command(
     complexity: 'O(M) for M elements in the reply, after finding the first as LINDEX does.',
     summary: 'Returns the list elements in an index range.',
   },
-  (call) => {
+  memoized((call) => {
     const from = call.int(2);
     const to = call.int(3);
     const ref = call.readAs(1, Type.list);
@@ -139,7 +140,7 @@ const lrange = command(
     const { first, count } = rangeOf(from, to, listsOf(call.keyspace).length(ref));
     if (count === 0) return call.reply.emptyArray();
     replyElements(call, ref, first, count, false);
-  },
+  }),
   FAST_PATH,
 );
 

@@ -3,6 +3,7 @@ import { SYNTAX_ERROR, WRONG_TYPE } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg, pattern, text, word } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { memoized } from '../command/memoized.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { Type } from '../store/entry.js';
@@ -167,13 +168,13 @@ const smembers = command(
     complexity: 'O(N) for a set of N members.',
     summary: 'Lists the members of a set.',
   },
-  (call) => {
+  memoized((call) => {
     const ref = call.readAs(1, Type.set);
     if (ref === NONE) return call.reply.set(0);
     const set = setAt(call, ref);
     call.reply.set(set.size);
     replyMembers(call.reply, set);
-  },
+  }),
   FAST_PATH,
 );
 

@@ -4,6 +4,7 @@ import { NUMKEYS_NOT_POSITIVE } from '../../protocol/refusals/common.js';
 import { integer, key, keyArg } from '../../protocol/spec.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
+import { COMPUTED_FROM_ALL, COMPUTED_FROM_COUNTED, memoized } from '../command/memoized.js';
 import { readLimit, readPositive } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import { NONE } from '../store/arena.js';
@@ -27,11 +28,11 @@ const sinter = command(
     complexity: 'At most O(K × N) for K sets, the smallest of N members.',
     summary: 'Computes the intersection of sets.',
   },
-  (call) => {
+  memoized((call) => {
     const sets = readExistingSets(call, 1, call.argc);
     if (sets === null) return call.reply.set(0);
     replyVisited(call, (visit) => intersect(sets, visit));
-  },
+  }, COMPUTED_FROM_ALL),
   { takesFastPath: true },
 );
 
@@ -83,12 +84,12 @@ const sintercard = command(
     complexity: 'At most O(K × N) for K sets, the smallest of N members.',
     summary: 'Counts the members in the intersection of sets, up to an optional limit.',
   },
-  (call) => {
+  memoized((call) => {
     const count = readKeyCount(call);
     const limit = readLimit(call, 2 + count);
     const sets = readExistingSets(call, 2, 2 + count);
     call.reply.integer(sets === null ? 0 : countCommon(call, sets, limit));
-  },
+  }, COMPUTED_FROM_COUNTED),
   { takesFastPath: true },
 );
 
@@ -131,7 +132,7 @@ const sunion = command(
     complexity: 'O(N) for N members in all sets together.',
     summary: 'Computes the union of sets.',
   },
-  (call) => replyResult(call, union(call, readSets(call, 1), false)),
+  memoized((call) => replyResult(call, union(call, readSets(call, 1), false)), COMPUTED_FROM_ALL),
   { takesFastPath: true },
 );
 
@@ -163,14 +164,14 @@ const sdiff = command(
     complexity: 'O(N) for N members in all sets together.',
     summary: 'Returns the members of the first set that are in none of the others.',
   },
-  (call) => {
+  memoized((call) => {
     const sets = readSets(call, 1);
     const [first, ...rest] = sets;
     const others = rest.filter((set) => set !== null);
     if (!first || !prefersLookups(first, others))
       return replyResult(call, difference(call, sets, false));
     replyVisited(call, (visit) => first.forEachCompared(bySize(others).reverse(), false, visit));
-  },
+  }, COMPUTED_FROM_ALL),
   { takesFastPath: true },
 );
 

@@ -33,6 +33,7 @@ import type { Change } from '../../protocol/versions.js';
 import type { RequestArguments } from '../command/arguments.js';
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, type FoundKey } from '../command/command.js';
+import { memoized } from '../command/memoized.js';
 import { HeapBytes } from '../heap.js';
 import { patternSlot } from '../keyspace/slots.js';
 import { NONE } from '../store/arena.js';
@@ -135,7 +136,7 @@ const sortRo = command(
     changes: PATTERNS_IN_CLUSTER,
     summary: 'Like SORT, but read-only: it has no STORE option.',
   },
-  (call) => sortKey(call, false),
+  memoized((call) => sortKey(call, false), { isComputed: true, keys: keysWithoutPatterns }),
   { findKeys: () => [1] },
 );
 
@@ -150,6 +151,12 @@ function findSortKeys(call: RequestArguments): readonly (number | FoundKey)[] {
     else if (call.is(i, 'store') && i + 1 < call.argc) storeAt = ++i;
   }
   return storeAt === 0 ? [1] : [1, { index: storeAt, flags: ['OW', 'update'] }];
+}
+
+/** The key, unless BY or GET may name others, or be forbidden to the next user. */
+function keysWithoutPatterns(call: Call): readonly number[] {
+  for (let i = 2; i < call.argc; i++) if (call.is(i, 'by') || call.is(i, 'get')) return [];
+  return [1];
 }
 
 interface SortOptions {

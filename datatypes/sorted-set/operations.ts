@@ -14,6 +14,7 @@ import {
 import { FIXED_VERSION } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { type Command, command } from '../command/command.js';
+import { COMPUTED_FROM_COUNTED, memoized } from '../command/memoized.js';
 import { readDouble, readLimit } from '../command/options.js';
 import { HeapBytes } from '../heap.js';
 import type { Dict } from '../store/dict.js';
@@ -278,7 +279,7 @@ export const zunion = command(
     complexity: 'O(N + M log M) for N members in all inputs together and M in the result.',
     summary: 'Computes the union of sorted sets.',
   },
-  (call) => replyCombined(call, 'union'),
+  memoized((call) => replyCombined(call, 'union'), COMPUTED_FROM_COUNTED),
 );
 
 export const zinter = command(
@@ -290,7 +291,7 @@ export const zinter = command(
       'At most O(K × N + M log M) for K inputs, the smallest of N members, and M members in the result.',
     summary: 'Computes the intersection of sorted sets.',
   },
-  (call) => replyCombined(call, 'inter'),
+  memoized((call) => replyCombined(call, 'inter'), COMPUTED_FROM_COUNTED),
 );
 
 const zdiff = command(
@@ -312,7 +313,7 @@ const zdiff = command(
       'At most O(K × N + M log M) for K inputs, the first of N members, and M members in the result.',
     summary: 'Returns the members of the first sorted set that are in none of the others.',
   },
-  (call) => replyCombined(call, 'diff'),
+  memoized((call) => replyCombined(call, 'diff'), COMPUTED_FROM_COUNTED),
 );
 
 const STORE_SPEC = {
@@ -399,11 +400,11 @@ const zintercard = command(
     complexity: 'At most O(K × N) for K inputs, the smallest of N members.',
     summary: 'Counts the members in the intersection of sorted sets, up to an optional limit.',
   },
-  (call) => {
+  memoized((call) => {
     const inputs = readInputs(call, 1, 'zintercard');
     const limit = readLimit(call, 2 + inputs.length);
     call.reply.integer(countShared(call, inputs, limit));
-  },
+  }, COMPUTED_FROM_COUNTED),
 );
 
 /** The number of members that all inputs share, counted up to `limit`. */

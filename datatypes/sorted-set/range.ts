@@ -16,6 +16,7 @@ import {
 import { FIXED_VERSION, versionNumber } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
+import { memoized } from '../command/memoized.js';
 import { LargeSortedSet } from './large.js';
 import {
   dependsOnSkiplist,
@@ -182,7 +183,7 @@ const zrange = command(
     ],
     summary: 'Returns a range of members by rank, score or lexicographic order.',
   },
-  (call) => replyRange(call, replyForm('unset', 'unset')),
+  memoized((call) => replyRange(call, replyForm('unset', 'unset'))),
   FAST_PATH,
 );
 
@@ -194,7 +195,7 @@ const zrevrange = command(
     args: [keyArg(), integer('start'), integer('stop'), word('WITHSCORES', { optional: true }), XX],
     summary: 'Returns the members in a range of ranks, highest score first.',
   },
-  (call) => replyRange(call, replyForm('rank', true)),
+  memoized((call) => replyRange(call, replyForm('rank', true))),
   FAST_PATH,
 );
 
@@ -213,7 +214,7 @@ const zrangebyscore = command(
     ],
     summary: 'Returns members whose scores are in a range.',
   },
-  (call) => replyRange(call, replyForm('score', false)),
+  memoized((call) => replyRange(call, replyForm('score', false))),
   FAST_PATH,
 );
 
@@ -232,7 +233,7 @@ const zrevrangebyscore = command(
     ],
     summary: 'Returns members whose scores are in a range, highest score first.',
   },
-  (call) => replyRange(call, replyForm('score', true)),
+  memoized((call) => replyRange(call, replyForm('score', true))),
   FAST_PATH,
 );
 
@@ -250,7 +251,7 @@ const zrangebylex = command(
     ],
     summary: 'Returns a lexicographic range of members. Assumes that all scores are equal.',
   },
-  (call) => replyRange(call, replyForm('lex', false)),
+  memoized((call) => replyRange(call, replyForm('lex', false))),
   FAST_PATH,
 );
 
@@ -268,7 +269,7 @@ const zrevrangebylex = command(
     ],
     summary: 'Like ZRANGEBYLEX, but in descending order.',
   },
-  (call) => replyRange(call, replyForm('lex', true)),
+  memoized((call) => replyRange(call, replyForm('lex', true))),
   FAST_PATH,
 );
 

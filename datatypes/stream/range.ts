@@ -13,6 +13,7 @@ import {
 import { integer, key, keyArg, text } from '../../protocol/spec.js';
 import type { Call } from '../command/call.js';
 import { command, FAST_PATH } from '../command/command.js';
+import { memoized } from '../command/memoized.js';
 import { StreamId } from '../store/encodings/stream-id.js';
 import {
   EXCLUSIVE_RANGES,
@@ -59,7 +60,7 @@ export const xrange = command(
     changes: [EXCLUSIVE_RANGES],
     summary: 'Returns the entries between two IDs.',
   },
-  (call) => replyRange(call, 2, 3, false),
+  memoized((call) => replyRange(call, 2, 3, false)),
   FAST_PATH,
 );
 
@@ -81,7 +82,7 @@ export const xrevrange = command(
     changes: [EXCLUSIVE_RANGES],
     summary: 'Returns the entries between two IDs, newest first.',
   },
-  (call) => replyRange(call, 3, 2, true),
+  memoized((call) => replyRange(call, 3, 2, true)),
   FAST_PATH,
 );
 

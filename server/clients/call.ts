@@ -61,6 +61,11 @@ export class ClientCall extends Call {
     return this.isFromForeignPrimary && this.originVersion >= VALKEY_9_2;
   }
 
+  override get dialect(): number {
+    if (this.mustObey) return -1;
+    return (this.client.isVersionChecked ? 1 : 0) + (this.isRest ? 2 : 0);
+  }
+
   override predates(change: Versioned): boolean {
     return !this.emulation.has(change) && this.client.isVersionChecked;
   }

@@ -117,6 +117,15 @@ export class ServerContext {
     this.cron = new Cron(this);
     this.peerClock = new PeerClock(clock, () => 1000 / this.cron.hz);
     this.cron.every('tls', () => this.network.tls.reloadIfDue(), 1000);
+    this.cron.every('reply memos', () => this.keyspace.sweepMemos(), 1000);
+    // The limits of small sets decide on the order of a union.
+    config.onChange(
+      ['reply-memos-max-size', 'set-max-intset-entries', 'set-max-listpack-entries'],
+      () => {
+        this.keyspace.memos = null;
+        return undefined;
+      },
+    );
     this.cron.every('temporary files', () => this.disk.discardAgain(), 1000);
   }
 

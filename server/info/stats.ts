@@ -75,6 +75,7 @@ total_eviction_exceeded_time:${Math.floor(maxmemory.exceededMs)}\r
 current_eviction_exceeded_time:${Math.floor(maxmemory.exceededNowMs)}\r
 keyspace_hits:${keyspace.stats.hits}\r
 keyspace_misses:${keyspace.stats.misses}\r
+reply_memo_hits:${keyspace.stats.memoHits}\r
 `;
 }
 

@@ -213,6 +213,7 @@ export class Maxmemory {
    */
   private evictToLimit(needsMemory: boolean): boolean {
     let exceeded = this.isExceeded();
+    if (exceeded && this.context.keyspace.giveUpMemos()) exceeded = this.isExceeded();
     if (exceeded && this.replies.hasPushesForSockets) {
       // Invalidation messages for evicted keys take memory: they must not cause further evictions.
       this.replies.flush();

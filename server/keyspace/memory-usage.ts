@@ -215,6 +215,7 @@ export class MemoryUsage {
       parts.replicationBacklog() +
       parts.replicaBuffers() +
       this.clusterLinkBytes +
+      (this.context.keyspace.memos?.bytes ?? 0) +
       parts.appendOnlyBuffer() +
       parts.scripts() +
       parts.functions()

@@ -628,6 +628,7 @@ async function compare(t: Test, peer: Peer, seed: number, count: number): Promis
     },
   });
   t.teardown(() => server.close());
+  server.engine.context.keyspace.checksMemos = true;
   peer.imitate?.(t, server.engine);
   const ours = closing(t, await connect(server.port));
   const [[list = '']] = await Promise.all([

@@ -224,6 +224,7 @@ async function compare(t, seed: number): Promise<void> {
     },
   });
   t.teardown(() => server.close());
+  server.engine.context.keyspace.checksMemos = true;
   withKnownFaults(t, server);
   const { events, requests } = record(server);
   const steps = randomSteps(new Random(seed));

@@ -158,7 +158,7 @@ const kind = by((reply) => [reply.startsWith('$-1') ? 'nil' : reply.slice(0, 1)]
 
 /** Fields of INFO that only one of the servers has: about its build, its container, and modules. */
 const FIELDS_OF_ONE =
-  /^(valkey_ts_version|inexact_replayed_writes|forkless_|node_version|gcc_version|container_memory_limit|module:|engine_)/;
+  /^(valkey_ts_version|inexact_replayed_writes|reply_memo_hits|forkless_|node_version|gcc_version|container_memory_limit|module:|engine_)/;
 /** The fields and sections that Valkey 9.2 has added. */
 const NEWER_FIELDS = /_priority_|^rdb_\w+_bgsave_type|^tls_server_alt_|throttl/i;
 /** Fields of INFO that must have the same value, except for times. */

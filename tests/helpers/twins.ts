@@ -54,6 +54,7 @@ export async function runOnBoth(
     config: { ...likeReference(), 'notify-keyspace-events': EVENTS, 'enable-debug-command': 'yes' },
   });
   t.teardown(() => server.close());
+  server.engine.context.keyspace.checksMemos = true;
   const real = await runReal(reference, script, resp);
   const ours = await runOurs(server, script, resp);
   return { ours: withMomentsOf(ours, real), real };

@@ -135,6 +135,7 @@ export class Machine {
       },
     });
     this.server = server;
+    server.context.keyspace.checksMemos = true;
     if (site.hasModules && this.handicap !== 'modules') loadModules(server);
     if (site.hasFullHeaps) {
       const { random } = site;

@@ -1,10 +1,12 @@
 /** One run of the simulation of life cycles: a seed decides everything in it. */
 import { traceOf } from '../../runtime/thrown.js';
+import { readEachKey } from '../helpers/heavy-reads.js';
 import { Steps, TRAFFIC, TROUBLES } from './steps.js';
 import { World } from './world.js';
 
 const ROUNDS = 5;
 const STEPS_PER_ROUND = 200;
+const STEPS_PER_READING = 10;
 
 export interface Outcome {
   /** The first thing that went wrong; null if nothing did. */
@@ -43,7 +45,12 @@ async function play(world: World): Promise<void> {
   };
   await world.settle();
   for (let round = 0; round < ROUNDS && faults.length === 0; round++) {
-    for (let i = 0; i < STEPS_PER_ROUND && faults.length === 0; i++) await steps[choose()]();
+    for (let i = 0; i < STEPS_PER_ROUND && faults.length === 0; i++) {
+      await steps[choose()]();
+      if (i % STEPS_PER_READING !== 0) continue;
+      for (const { isReady, server } of world.machines)
+        if (isReady && server.context.busy === null) readEachKey(server);
+    }
     await world.settle();
   }
 }

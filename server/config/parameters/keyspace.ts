@@ -24,6 +24,7 @@ export const keyspace = {
   'lfu-log-factor': integer(0, INT_MAX, 10),
   'lfu-decay-time': integer(0, INT_MAX, 1),
   'active-expire-effort': integer(1, 10, 1),
+  'reply-memos-max-size': memory(0, LONG_MAX, 8_388_608, { since: 'valkey-ts' }),
   'notify-keyspace-events': keyspaceEvents(),
 
   activedefrag: bool(false),

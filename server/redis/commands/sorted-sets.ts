@@ -1,5 +1,6 @@
 /** ZUNION, ZINTER and their STORE forms with AGGREGATE COUNT. */
 import type { Command } from '../../../datatypes/command/command.js';
+import { COMPUTED_FROM_COUNTED, memoized } from '../../../datatypes/command/memoized.js';
 import {
   replyCombined,
   storeCombined,
@@ -20,8 +21,14 @@ function withCount(command: Command, run: Command['run']): Command {
 }
 
 export const SORTED_SET_COMMANDS: readonly Command[] = [
-  withCount(zunion, (call) => replyCombined(call, 'union', true)),
-  withCount(zinter, (call) => replyCombined(call, 'inter', true)),
+  withCount(
+    zunion,
+    memoized((call) => replyCombined(call, 'union', true), COMPUTED_FROM_COUNTED),
+  ),
+  withCount(
+    zinter,
+    memoized((call) => replyCombined(call, 'inter', true), COMPUTED_FROM_COUNTED),
+  ),
   withCount(zunionstore, (call) => storeCombined(call, 'union', true)),
   withCount(zinterstore, (call) => storeCombined(call, 'inter', true)),
 ];
