@@ -78,6 +78,11 @@ export function boundsOf({ column, row, step }: Geohash): Bounds {
   };
 }
 
+/** One of the four geohashes in another. They are numbered from 0, in the order of their scores. */
+export function quarterOf({ column, row, step }: Geohash, i: number): Geohash {
+  return { column: 2 * column + (i >> 1), row: 2 * row + (i & 1), step: step + 1 };
+}
+
 /** Spreads the lowest 16 bits: a zero precedes each. */
 function spread(bits: number): number {
   let spaced = bits & 0xffff;

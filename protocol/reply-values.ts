@@ -210,7 +210,8 @@ export class ReplyValueWriter extends ReplyBuffer {
     this.endLine(at + length);
   }
 
-  private shortBulk(from: DataView, start: number, length: number): void {
+  /** As `bulk`, for fewer than LONG_COPY_BYTES. */
+  shortBulk(from: DataView, start: number, length: number): void {
     this.room(length + MAX_HEADER_BYTES);
     const at = this.shortHeader(length);
     copyWords(from, start, this.view, at, length);

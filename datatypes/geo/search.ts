@@ -3,10 +3,13 @@
 import { fewBytes } from '../../protocol/bytes/byte-views.js';
 import { formatDecimals } from '../../protocol/bytes/doubles.js';
 import {
+  boundsOf,
   firstScore,
   type Geohash,
   type Position,
   positionOfScore,
+  quarterOf,
+  STEPS_MAX,
   scoreCount,
 } from '../../protocol/geohash.js';
 import type { ReplyWriter } from '../../protocol/reply.js';
@@ -14,7 +17,7 @@ import { versionNumber } from '../../protocol/versions.js';
 import type { Call } from '../command/call.js';
 import type { HeapGuard } from '../heap.js';
 import type { LargeSortedSet } from '../sorted-set/large.js';
-import type { SortedSet } from '../sorted-set/sorted-set.js';
+import type { ScoredMemberVisitor, SortedSet } from '../sorted-set/sorted-set.js';
 import { storeSortedSet } from '../sorted-set/store-result.js';
 import { newLargeSet } from '../sorted-set/value.js';
 import { sortedRange } from '../store/partial-sort.js';
@@ -87,8 +90,9 @@ class FoundMembers {
     if (order === 'none') return Array.from({ length: most }, (_, i) => i);
     const keys = order === 'descending' ? distancesM.map((metres) => -metres) : distancesM;
     if (most <= FEW && most < size) return firstOf(keys, most);
-    const key = (i: number) => keys[i] as number;
-    const all = Array.from(keys, (_, i) => i).sort((one, other) => key(one) - key(other));
+    const all: number[] = [];
+    for (let i = 0; i < size; i++) all.push(i);
+    all.sort((one, other) => (keys[one] as number) - (keys[other] as number));
     return most < size ? all.slice(0, most) : all;
   }
 
@@ -125,44 +129,41 @@ class FoundMembers {
   }
 }
 
-/** Members per walk of the set: few at first, as most geohashes have few, then twice as many each time. */
-const FIRST_WALK = 4;
-const MAX_WALK = 256;
+/** An area with more members is divided, so that its parts outside the shape are not read. */
+const MAX_WALK = 64;
 
 function find(set: SortedSet, shape: Shape, most: number, found: FoundMembers): void {
-  for (const area of geohashesCovering(shape)) {
-    if (found.size >= most) break;
-    findInArea(set, area, shape, most, found);
-  }
-}
-
-function findInArea(
-  set: SortedSet,
-  area: Geohash,
-  shape: Shape,
-  most: number,
-  found: FoundMembers,
-): void {
-  const first = firstScore(area);
-  const end = first + scoreCount(area);
-  let rank = set.countBelow(first, false);
-  let inArea = true;
   let metres = NaN;
-  const isInside = (score: number) => {
-    inArea &&= score < end;
-    if (!inArea || found.size >= most) return false;
+  const isInside = (score: number): boolean => {
+    if (found.size >= most) return false;
     const { longitude, latitude } = positionOfScore(score);
     metres = shape.distanceInside(longitude, latitude);
     return !Number.isNaN(metres);
   };
-  for (let next = FIRST_WALK; inArea && rank < set.size && found.size < most;) {
-    set.walkWanted(rank, next, isInside, (bytes, start, stop, score) => {
-      found.add(bytes, start, stop, score, metres);
-    });
-    rank += next;
-    next = Math.min(MAX_WALK, 2 * next);
-  }
+  const add: ScoredMemberVisitor = (bytes, start, end, score) =>
+    found.add(bytes, start, end, score, metres);
+  const rankAfter = (area: Geohash): number =>
+    set.countBelow(firstScore(area) + scoreCount(area), false);
+  /** The members of the area have the ranks from `from` on, and before `to`. */
+  const findIn = (area: Geohash, from: number, to: number): void => {
+    if (to - from <= MAX_WALK || area.step === STEPS_MAX) {
+      for (let rank = from; rank < to && found.size < most; rank += MAX_WALK)
+        set.walkWanted(rank, Math.min(MAX_WALK, to - rank), isInside, add);
+      return;
+    }
+    for (let i = 0, rank = from; i < 4 && found.size < most; i++) {
+      const quarter = quarterOf(area, i);
+      const next = i === 3 ? to : rankAfter(quarter);
+      if (!(isOnMap(quarter) && shape.excludes(boundsOf(quarter)))) findIn(quarter, rank, next);
+      rank = next;
+    }
+  };
+  for (const area of geohashesCovering(shape))
+    if (found.size < most) findIn(area, set.countBelow(firstScore(area), false), rankAfter(area));
 }
+
+/** Positions on the eastern or northern limit have geohashes beyond it, and so lie outside their bounds. */
+const isOnMap = ({ column, row, step }: Geohash): boolean => (column | row) >>> step === 0;
 
 /** Runs a search. Replies with the members found or, when it stores them, with their number. */
 export function runSearch(call: Call, set: SortedSet | null, search: Search, event: string): void {

@@ -20,6 +20,8 @@ export interface Shape {
   readonly bounds: Bounds;
   /** Whether it is a polygon whose mean lies beyond all geohashes. Valkey before 9.1.5 then searches a random area. */
   readonly isPolar?: boolean;
+  /** Whether all positions of an area are certainly outside. */
+  excludes(area: Bounds): boolean;
   /** The distance of a position from the centre, in metres; NaN when it is outside. */
   distanceInside(longitude: number, latitude: number): number;
 }
@@ -42,6 +44,7 @@ const withSlack = (angle: number) => angle * (1 + 1e-9) + 1e-14;
 
 /** The latitudes and longitudes that a shape spans: a quick test that excludes most positions without trigonometry. */
 class BoundingBox {
+  private readonly centre: Position;
   private readonly longitude: number;
   private readonly latitude: number;
   private readonly northward: number;
@@ -49,6 +52,7 @@ class BoundingBox {
 
   /** @param widthOf - The greatest difference of longitudes in radians, given the least cosine of a latitude. */
   constructor(centre: Position, heightM: number, widthOf: (leastCosine: number) => number) {
+    this.centre = centre;
     this.longitude = toRadians(centre.longitude);
     this.latitude = toRadians(centre.latitude);
     this.northward = withSlack(angleOf(heightM));
@@ -61,6 +65,14 @@ class BoundingBox {
     if (Math.abs(toRadians(latitude) - this.latitude) > this.northward) return true;
     const across = Math.abs(toRadians(longitude) - this.longitude);
     return Math.min(across, 2 * Math.PI - across) > this.eastward;
+  }
+
+  /** Like `excludes`, for the position of an area that is nearest to the centre. */
+  excludesArea({ east, north, south, west }: Bounds): boolean {
+    const { longitude, latitude } = this.centre;
+    const nearest = Math.max(south, Math.min(north, latitude));
+    if (west <= longitude && longitude <= east) return this.excludes(longitude, nearest);
+    return this.excludes(west, nearest) && this.excludes(east, nearest);
   }
 }
 
@@ -80,6 +92,7 @@ export function circle(centre: Position, radiusM: number): Shape {
     centre,
     reachM: radiusM,
     bounds: boundsAround(centre, radiusM, radiusM),
+    excludes: (area) => boundingBox.excludesArea(area),
     distanceInside: (otherLongitude, otherLatitude) => {
       if (boundingBox.excludes(otherLongitude, otherLatitude)) return NaN;
       const metres = distance(longitude, latitude, otherLongitude, otherLatitude);
@@ -104,6 +117,7 @@ export function box(centre: Position, widthM: number, heightM: number): Shape {
     centre,
     reachM: Math.sqrt(halfWidth * halfWidth + halfHeight * halfHeight),
     bounds: boundsAround(centre, halfWidth, halfHeight),
+    excludes: (area) => boundingBox.excludesArea(area),
     distanceInside: (otherLongitude, otherLatitude) => {
       if (boundingBox.excludes(otherLongitude, otherLatitude)) return NaN;
       if (latitudeDistance(otherLatitude, latitude) > halfHeight) return NaN;
@@ -130,6 +144,8 @@ export function polygon(corners: readonly Position[]): Shape {
     isPolar,
     reachM: reachOf(centre, bounds),
     bounds,
+    excludes: (area) =>
+      area.east < west || area.west > east || area.north < south || area.south > north,
     distanceInside: (longitude, latitude) =>
       isInside(corners, longitude, latitude)
         ? distance(centre.longitude, centre.latitude, longitude, latitude)

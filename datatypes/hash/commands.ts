@@ -5,12 +5,13 @@ import { block, type CommandSpec, key, keyArg, text } from '../../protocol/spec.
 import { type Call, EventClass } from '../command/call.js';
 import { type Command, command, FAST_PATH } from '../command/command.js';
 import { memoized } from '../command/memoized.js';
+import { FieldParts } from '../store/encodings/field-table.js';
 import { HASH_EXPIRY_COMMANDS, listForFound, propagateFields } from './expiry.js';
 import { HASH_INCREMENT_COMMANDS } from './increment.js';
 import { hrandfield } from './random.js';
 import { hscan } from './scan.js';
 import { HASH_TTL_COMMANDS } from './ttl.js';
-import { readHash, replyValue, replyView, writeHash } from './value.js';
+import { readHash, replyValue, writeHash } from './value.js';
 import { HASH_WITH_EXPIRY_COMMANDS } from './with-expiry.js';
 
 /** Sets the fields and values from argument 2 on. Returns the number of new fields. */
@@ -160,10 +161,7 @@ const hgetall = command(
   memoized((call) => {
     const hash = readHash(call, 1);
     call.reply.map(hash.visibleSize);
-    hash.forEach((field, value) => {
-      replyView(call, field);
-      replyView(call, value);
-    });
+    hash.replyAll(call.reply, FieldParts.both);
   }),
   FAST_PATH,
 );
@@ -178,9 +176,7 @@ const hkeys = command(
   memoized((call) => {
     const hash = readHash(call, 1);
     call.reply.array(hash.visibleSize);
-    hash.forEach((field) => {
-      replyView(call, field);
-    });
+    hash.replyAll(call.reply, FieldParts.names);
   }),
   FAST_PATH,
 );
@@ -195,9 +191,7 @@ const hvals = command(
   memoized((call) => {
     const hash = readHash(call, 1);
     call.reply.array(hash.visibleSize);
-    hash.forEach((_field, value) => {
-      replyView(call, value);
-    });
+    hash.replyAll(call.reply, FieldParts.values);
   }),
   FAST_PATH,
 );

@@ -3,7 +3,8 @@ import { integer, key, keyArg, pattern, word } from '../../protocol/spec.js';
 import { command } from '../command/command.js';
 import { matchesPattern, readScanCursor, readScanOptions } from '../keys/scan.js';
 import { NONE } from '../store/arena.js';
-import { readHash, replyView } from './value.js';
+import { FieldParts } from '../store/encodings/field-table.js';
+import { readHash } from './value.js';
 
 export const hscan = command(
   {
@@ -34,11 +35,11 @@ export const hscan = command(
     // The next cursor is replied before the fields, but known only after them.
     const header = reply.defer();
     let count = 0;
-    const next = hash.scan(cursor, options.count, (field, value) => {
-      if (!matchesPattern(call, options, field.bytes, field.start, field.end)) return;
-      replyView(call, field);
-      if (!options.namesOnly) replyView(call, value);
-      count += options.namesOnly ? 1 : 2;
+    const parts = options.namesOnly ? FieldParts.names : FieldParts.both;
+    const next = hash.replySome(reply, parts, cursor, options.count, (bytes, start, end) => {
+      const matches = matchesPattern(call, options, bytes, start, end);
+      if (matches) count += options.namesOnly ? 1 : 2;
+      return matches;
     });
     reply.resolveScan(header, next, count);
   },

@@ -13,6 +13,7 @@
  * them or active expiry deletes them.
  */
 
+import type { ReplyValueWriter } from '../../protocol/reply-values.js';
 import { expiredBefore } from '../../runtime/clock.js';
 import { type Call, EventClass } from '../command/call.js';
 import { HeapBytes } from '../heap.js';
@@ -21,7 +22,8 @@ import { OnExpiry } from '../keyspace/expired-keys.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import { NONE, type Ref } from '../store/arena.js';
 import { filled } from '../store/collection.js';
-import { type FieldExpireTime, FieldTable } from '../store/encodings/field-table.js';
+import { ElementBatch } from '../store/dict-segment.js';
+import { type FieldExpireTime, FieldParts, FieldTable } from '../store/encodings/field-table.js';
 import { Listpack } from '../store/encodings/listpack.js';
 import { textBytes } from '../store/encodings/listpack-format.js';
 import { Replacements } from '../store/encodings/listpack-replacements.js';
@@ -426,16 +428,47 @@ export class HashValue {
     for (let p = listpack.first(); p !== 0;) p = this.visitPacked(p, visit);
   }
 
-  /** As `forEach`, for about `count` fields from `cursor` on. Returns the next cursor; 0 at the end. */
-  scan(cursor: number, count: number, visit: PairVisitor): number {
-    const { table } = this;
-    if (table === null || table.isOrdered) {
-      this.forEach(visit);
+  /** Replies with the names or values, or both, of all fields that are not expired. */
+  replyAll(reply: ReplyValueWriter, parts: FieldParts): void {
+    if (this.ref === NONE) return;
+    const { listpack, table } = this;
+    if (table !== null) {
+      const batch = this.keyspace.singleton(ElementBatch);
+      return table.replyAll(reply, parts, this.nowMs, batch);
+    }
+    const p = parts === FieldParts.values ? listpack.seek(1) : listpack.first();
+    if (parts === FieldParts.both) listpack.replyWithMany(p, listpack.count, reply);
+    else listpack.replyWithMany(p, listpack.count >>> 1, reply, 2);
+  }
+
+  /** As `replyAll`, for the wanted ones among about `count` fields from `cursor` on. Returns the next cursor; 0 at the end. */
+  replySome(
+    reply: ReplyValueWriter,
+    parts: typeof FieldParts.names | typeof FieldParts.both,
+    cursor: number,
+    count: number,
+    isWanted: (name: Uint8Array, start: number, end: number) => boolean,
+  ): number {
+    const { listpack, table } = this;
+    if (table === null) {
+      for (let p = listpack.first(); p !== 0; p = listpack.next(listpack.next(p))) {
+        listpack.readText(p);
+        if (isWanted(listpack.source, listpack.start, listpack.end))
+          listpack.replyWithMany(p, parts === FieldParts.both ? 2 : 1, reply);
+      }
       return 0;
     }
-    return table.fields.scan(cursor, count, (ref) => {
-      if (!this.isExpired(table, ref)) this.visitField(table, ref, visit);
-    });
+    const pages = this.keyspace.arena.bytes;
+    const hasExpired = table.expiries.earliestMs < this.nowMs;
+    const visit = (ref: Ref): void => {
+      if (hasExpired && this.isExpired(table, ref)) return;
+      const start = table.fieldStart(ref);
+      if (isWanted(pages[ref >>> 16] as Uint8Array, start, start + table.fieldLength(ref)))
+        table.replyField(ref, reply, parts);
+    };
+    if (!table.isOrdered) return table.fields.scan(cursor, count, visit);
+    table.forEach(visit);
+    return 0;
   }
 
   /** Returns a function that visits a random field at each call, or null if all fields have expired. */

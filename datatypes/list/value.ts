@@ -376,9 +376,13 @@ export function replyElements(
   }
   const cursor = lists.open(ref);
   cursor.moveTo(first);
-  for (let i = 0; i < count; i++) {
-    if (i > 0) cursor.step(back);
-    replyElement(call, cursor);
+  for (let i = 0; i < count;) {
+    const run = back ? 0 : Math.min(cursor.packedLeft, count - i);
+    if (run > 0) cursor.listpack.replyWithMany(cursor.position, run, call.reply);
+    else replyElement(call, cursor);
+    i += Math.max(run, 1);
+    if (i < count && run > 0) cursor.nextNode();
+    else if (i < count) cursor.step(back);
   }
   cursor.close();
 }
@@ -391,10 +395,8 @@ function replyPacked(
   back: boolean,
 ): void {
   let p = listpack.seek(first);
-  for (let i = 0; i < count; i++) {
-    listpack.replyWith(p, reply);
-    p = back ? listpack.previous(p) : listpack.next(p);
-  }
+  if (!back) return listpack.replyWithMany(p, count, reply);
+  for (let i = 0; i < count; i++, p = listpack.previous(p)) listpack.replyWith(p, reply);
 }
 
 /** Replies with the element at the cursor. */

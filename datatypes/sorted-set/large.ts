@@ -348,20 +348,11 @@ export class LargeSortedSet extends Collection implements SortedSet {
     return this.tree.countBelow(score, inclusive);
   }
 
-  countWhile(from: number, test: MemberTest): number {
+  countWhile(test: MemberTest): number {
     const { elements } = this;
-    const count = this.tree.countWhile((element) =>
+    return this.tree.countWhile((element) =>
       test(elements.page(element), elements.start(element), elements.end(element)),
     );
-    return Math.max(0, count - from);
-  }
-
-  countWhileBack(from: number, test: MemberTest): number {
-    const { elements } = this;
-    const before = this.tree.countWhile(
-      (element) => !test(elements.page(element), elements.start(element), elements.end(element)),
-    );
-    return Math.max(0, this.size - before - from);
   }
 
   removeRange(rank: number, count: number): void {

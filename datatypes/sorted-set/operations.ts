@@ -405,6 +405,7 @@ const zintercard = command(
     const limit = readLimit(call, 2 + inputs.length);
     call.reply.integer(countShared(call, inputs, limit));
   }, COMPUTED_FROM_COUNTED),
+  { takesFastPath: true },
 );
 
 /** The number of members that all inputs share, counted up to `limit`. */

@@ -17,11 +17,14 @@ import type { MemberTest, ScoredMemberVisitor, ScoreTest, SortedSet } from './so
 /** The most bytes that a score takes, including what a listpack adds to the score and its member. */
 const MAX_SCORE_BYTES = 64;
 
+/** How many members a search passes without a look at them. It walks over them again if it has gone too far. */
+const MAX_STRIDE = 16;
+
 export class PackedSortedSet implements SortedSet {
   readonly listpack: Listpack;
   /** The position of the member that `find` found. */
   private found = 0;
-  /** The position of the first member that `countBelow` did not count; 0 if it counted all. */
+  /** The position of the first member that `countBelow` or `countWhile` did not count, unless it counted all. */
   private boundary = 0;
   private scratch = NO_BYTES;
 
@@ -109,9 +112,18 @@ export class PackedSortedSet implements SortedSet {
   }
 
   rescore(bytes: Uint8Array, start: number, end: number, score: number): void {
-    this.listpack.reserve(end - start + MAX_SCORE_BYTES);
-    this.removeFound();
-    this.insert(bytes, start, end, score);
+    const { found, listpack } = this;
+    listpack.reserve(end - start + MAX_SCORE_BYTES);
+    const at = listpack.next(found);
+    const [before, after] = [listpack.previous(found), listpack.next(at)];
+    const staysInPlace =
+      (before === 0 || this.scoreAt(before) < score) &&
+      (after === 0 || this.scoreAt(listpack.next(after)) > score);
+    if (!staysInPlace) {
+      this.removeFound();
+      this.insert(bytes, start, end, score);
+    } else if (Number.isSafeInteger(score)) listpack.replaceInteger(at, score);
+    else listpack.replace(at, this.scoreText, 0, writeDouble(score, this.scoreText, 0));
   }
 
   removeFound(): void {
@@ -168,20 +180,23 @@ export class PackedSortedSet implements SortedSet {
     return low;
   }
 
-  countWhile(from: number, test: MemberTest): number {
+  /** Looks at both ends first, which decide a range without a bound. */
+  countWhile(test: MemberTest, known = 0): number {
     const { listpack } = this;
-    let p = from < this.size ? listpack.seek(2 * from) : 0;
-    let count = 0;
-    for (; p !== 0 && this.fits(p, test); p = this.pairAfter(p)) count++;
-    return count;
-  }
-
-  countWhileBack(from: number, test: MemberTest): number {
-    const { listpack } = this;
-    let p = from < this.size ? listpack.seek(-2 - 2 * from) : 0;
-    let count = 0;
-    for (; p !== 0 && this.fits(p, test); p = this.pairBefore(p)) count++;
-    return count;
+    let high = this.size;
+    if (known === 0) this.boundary = listpack.first();
+    if (known === high || !this.fits(this.boundary, test)) return known;
+    if (this.fits(listpack.seek(-2), test)) return high;
+    let low = known;
+    while (low < high) {
+      const middle = Math.min((low + high) >>> 1, low + MAX_STRIDE);
+      const p = listpack.skip(this.boundary, 2 * (middle - low));
+      if (this.fits(p, test)) {
+        low = middle + 1;
+        this.boundary = this.pairAfter(p);
+      } else high = middle;
+    }
+    return low;
   }
 
   removeRange(rank: number, count: number): void {

@@ -122,19 +122,24 @@ export function spanOf(set: SortedSet, range: MemberRange, backwards: boolean): 
   const lowest = scoreOfEnd(set, notAbove, false);
   const highest = scoreOfEnd(set, notBelow, true);
   if (Number.isNaN(lowest) || Number.isNaN(highest)) return NOTHING;
+  if (lowest === highest) {
+    const below = set.countWhile(range.isBelow);
+    return spanBetween(set, below, set.countWhile(notAbove, below), backwards);
+  }
   const [isBefore, isInside] = backwards ? [range.isAbove, notBelow] : [range.isBelow, notAbove];
-  const count = lowest === highest ? countInOrder : countOneByOne;
-  const from = count(set, 0, backwards, isBefore);
-  return { from, count: count(set, from, backwards, isInside) };
+  const from = countOneByOne(set, 0, backwards, isBefore);
+  return { from, count: countOneByOne(set, from, backwards, isInside) };
 }
 
-function countInOrder(set: SortedSet, from: number, backwards: boolean, test: MemberTest): number {
-  return backwards ? set.countWhileBack(from, test) : set.countWhile(from, test);
+/** The members from rank `below` on and before rank `upTo`, both counted from the start. */
+function spanBetween(set: SortedSet, below: number, upTo: number, backwards: boolean): RankSpan {
+  if (upTo <= below) return NOTHING;
+  return { from: backwards ? set.size - upTo : below, count: upTo - below };
 }
 
 const MEMBERS_PER_WALK = 64;
 
-/** As `countInOrder`, for members that a binary search cannot find. */
+/** Counts the members from rank `from` on, up to the first that fails `test`. A binary search cannot find that one. */
 function countOneByOne(set: SortedSet, from: number, backwards: boolean, test: MemberTest): number {
   let [rank, passes] = [from, true];
   while (passes && rank < set.size) {
@@ -150,8 +155,7 @@ function spanOfScores(set: SortedSet, bounds: ScoreBounds, backwards: boolean): 
   const { min, max, minOpen, maxOpen } = bounds;
   const below = set.countBelow(min, minOpen);
   const upTo = max === Infinity && !maxOpen ? set.size : set.countBelow(max, !maxOpen);
-  if (upTo <= below) return NOTHING;
-  return { from: backwards ? set.size - upTo : below, count: upTo - below };
+  return spanBetween(set, below, upTo, backwards);
 }
 
 /** Whether the scores differ. A range by member may then differ on a replica. */

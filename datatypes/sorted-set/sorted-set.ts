@@ -49,10 +49,12 @@ export interface SortedSet {
   walkWanted(rank: number, count: number, wants: ScoreTest, visit: ScoredMemberVisitor): void;
   /** The number of members with a score below `score` or, when `inclusive`, up to it. */
   countBelow(score: number, inclusive: boolean): number;
-  /** Counts the members from rank `from` on, up to the first that fails `test`. */
-  countWhile(from: number, test: MemberTest): number;
-  /** As `countWhile`, but backwards: `from` counts from the end. */
-  countWhileBack(from: number, test: MemberTest): number;
+  /**
+   * The number of members that pass `test`. They must all come before those that fail it.
+   *
+   * @param known - The result of the call just before this one. The search may begin there, and return no less.
+   */
+  countWhile(test: MemberTest, known?: number): number;
   /** Removes `count` members from `rank` on. */
   removeRange(rank: number, count: number): void;
 }

@@ -162,8 +162,8 @@ export const bits128 = {
   store: (offset: number): WasmCode => vector(0x0b, at(offset)),
   /** A vector with one byte from memory in each position. */
   loadRepeatedByte: (offset: number): WasmCode => vector(0x07, at(offset)),
-  /** Chooses bytes of the vector on the stack by their indexes. V8 compiles `swizzle` better than `shuffle`. */
-  choose: (indexes: readonly number[]): WasmCode => [vector(0x0c, indexes), vector(0x0e)],
+  /** Chooses bytes of the first vector by the indexes in the second (`swizzle`). */
+  choose: vector(0x0e),
   /** A vector with the number on the stack in each of its four words. */
   ofInt32: vector(0x11),
   not: vector(0x4d),
@@ -172,8 +172,10 @@ export const bits128 = {
   xor: vector(0x51),
   isNotZero: vector(0x53),
   greaterBytes: vector(0x79),
-  shiftLeftInt32: vector(0xab),
-  shiftRightInt32: vector(0xad),
+  shiftRightInt16: vector(0x8d),
+  multiplyInt16: vector(0x95),
+  /** Multiplies numbers of 16 bits, and adds each two products. */
+  dotInt16: vector(0xba),
 } as const;
 
 export const float32 = {

@@ -13,6 +13,7 @@ import {
   bits128,
   constant,
   get,
+  increase,
   int32,
   int64,
   leave,
@@ -48,7 +49,7 @@ const PAGES = 1;
 const FOUR_DENSE_BYTES = 3;
 
 /** Local variables, the parameters first. */
-const [A, B, C, D] = [0, 1, 2, 3];
+const [A, B, C] = [0, 1, 2];
 
 /** Counts the 1 bits in the 8 bytes of FIRST at `offset` from local B on. */
 const onesAt = (offset: number): WasmCode => [get(B), int64.load(FIRST + offset), int64.ones];
@@ -125,62 +126,66 @@ const not: WasmFunction = {
   ],
 };
 
-/** The 32-bit words of the vector in local `from`, shifted by `by` bits, and then only the bits in `mask`. */
-const shifted = (from: number, shift: WasmCode, by: number, mask: number): WasmCode => [
-  get(from),
-  constant(by),
-  shift,
-  constant(mask),
-  bits128.ofInt32,
-  bits128.and,
+/** The vectors that `raise` and `pack` need. They are read from memory, because V8 would build a constant anew for each use. */
+const DENSE_VECTORS = Uint8Array.from(
+  [
+    // Spreads 3 bytes over two pairs, and joins them again.
+    [0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11],
+    [0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 0, 0, 0, 0],
+    [16, 0, 1, 0],
+    [0x3f, 0],
+    [0, 0x3f],
+    [1, 0, 0, 0x10],
+  ].flatMap((bytes) => Array.from({ length: 16 }, (_, i) => bytes[i % bytes.length] as number)),
+);
+const [FROM, SPREAD, TOGETHER, RAISE_FIRST, LOW, HIGH, JOIN_PAIRS] = [3, 4, 5, 6, 7, 8, 9];
+const DENSE_VECTORS_AT = COUNTS + COUNT_TABLES * TABLE_BYTES;
+
+/** A function of `bytes` that runs `convert` for each 16 registers: B + `at` is their address in FIRST, C + `denseAt` in SECOND. */
+const converting = (
+  name: string,
+  convert: (at: number, denseAt: number) => WasmCode,
+): WasmFunction => ({
+  name,
+  parameters: 1,
+  locals: [WasmType.int32, WasmType.int32, ...new Array(7).fill(WasmType.vector)],
+  returns: false,
+  body: () => [
+    [0, 1, 2, 3, 4, 5].map((i) => [
+      constant(0),
+      bits128.load(DENSE_VECTORS_AT + 16 * i),
+      set(SPREAD + i),
+    ]),
+    loop(
+      VECTORS.map((at) => convert(FIRST + at, SECOND + (at / 4) * FOUR_DENSE_BYTES)),
+      increase(C, constant((GROUP_BYTES / 4) * FOUR_DENSE_BYTES)),
+      step(B, GROUP_BYTES, A),
+    ),
+  ],
+});
+
+/** The pairs of bytes in FROM, shifted right by `by` bits, and then only the bits of a mask. */
+const shifted = (by: number, mask: number): WasmCode => [
+  [get(FROM), constant(by), bits128.shiftRightInt16, get(mask), bits128.and],
 ];
 
-/** Indexes that spread groups of 3 bytes over 4 each, and back. The filler bytes are masked out or not used. */
-const SPREAD = [0, 1, 2, 0, 3, 4, 5, 0, 6, 7, 8, 0, 9, 10, 11, 0];
-const TOGETHER = [0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 0, 0, 0, 0];
-
 /**
- * raise(bytes): sets the first `bytes` registers in FIRST to the greater of themselves and the dense ones in SECOND.
+ * raise(bytes): sets the first `bytes` registers in FIRST to the greater of themselves and the dense ones in SECOND. It first
+ * moves two registers to the upper 12 bits of each pair of bytes.
  */
-const raise: WasmFunction = {
-  name: 'raise',
-  parameters: 1,
-  locals: [WasmType.int32, WasmType.int32, WasmType.vector],
-  returns: false,
-  body: () => [
-    loop(
-      [get(C), bits128.load(SECOND), bits128.choose(SPREAD), set(D)],
-      [get(B), get(B), bits128.load(FIRST)],
-      shifted(D, bits128.shiftLeftInt32, 0, 0x3f),
-      [shifted(D, bits128.shiftLeftInt32, 2, 0x3f00), bits128.or],
-      [shifted(D, bits128.shiftLeftInt32, 4, 0x3f_0000), bits128.or],
-      [shifted(D, bits128.shiftLeftInt32, 6, 0x3f00_0000), bits128.or],
-      [bits128.greaterBytes, bits128.store(FIRST)],
-      [get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
-      step(B, 16, A),
-    ),
-  ],
-};
+const raise = converting('raise', (at, denseAt) => [
+  [get(C), bits128.load(denseAt), get(SPREAD), bits128.choose],
+  [get(RAISE_FIRST), bits128.multiplyInt16, set(FROM)],
+  [get(B), get(B), bits128.load(at), shifted(4, LOW), shifted(2, HIGH), bits128.or],
+  [bits128.greaterBytes, bits128.store(at)],
+]);
 
 /** pack(bytes): writes the first `bytes` registers of FIRST to SECOND, in the dense form. */
-const pack: WasmFunction = {
-  name: 'pack',
-  parameters: 1,
-  locals: [WasmType.int32, WasmType.int32, WasmType.vector],
-  returns: false,
-  body: () => [
-    loop(
-      [get(B), bits128.load(FIRST), set(D), get(C)],
-      shifted(D, bits128.shiftRightInt32, 0, 0x3f),
-      [shifted(D, bits128.shiftRightInt32, 2, 0xfc0), bits128.or],
-      [shifted(D, bits128.shiftRightInt32, 4, 0x3_f000), bits128.or],
-      [shifted(D, bits128.shiftRightInt32, 6, 0xfc_0000), bits128.or],
-      [bits128.choose(TOGETHER), bits128.store(SECOND)],
-      [get(C), constant(4 * FOUR_DENSE_BYTES), int32.add, set(C)],
-      step(B, 16, A),
-    ),
-  ],
-};
+const pack = converting('pack', (at, denseAt) => [
+  [get(B), bits128.load(at), set(FROM), get(C), get(FROM), get(LOW), bits128.and],
+  [get(FROM), get(HIGH), bits128.and, constant(2), bits128.shiftRightInt16, bits128.or],
+  [get(JOIN_PAIRS), bits128.dotInt16, get(TOGETHER), bits128.choose, bits128.store(denseAt)],
+]);
 
 /** Counts register `i` of the four at the address in local B. */
 const countRegister = (i: number): WasmCode => [
@@ -342,6 +347,8 @@ export class BitopsWasm {
 
   /** Sets all registers to zero, and returns them. */
   clearRegisters(): Uint8Array {
+    // Long bitmaps overwrite all memory.
+    this.memory.set(DENSE_VECTORS, DENSE_VECTORS_AT);
     return this.registers.fill(0);
   }
 

@@ -220,7 +220,7 @@ export function eachElement(
 }
 
 const BATCH_SLOTS = 256;
-const MIN_BATCH_SLOTS = 16;
+const MIN_BATCH_SLOTS = 4;
 
 /** Some elements of a table, with their hashes. A loop over them is several times faster than a call for each. */
 export class ElementBatch {

@@ -535,7 +535,26 @@ export class Dict extends DictDirectory {
     const { arena } = this;
     if (isCold && this.size > 0)
       for (let i = 0; i < count; i++) matches[i] = this.homeWord(hashes[i]!);
-    for (let i = 0; i < count; i++) matches[i] = this.firstWith(hashes[i]!);
+    const { entries } = this;
+    // The hashes of a table's batch are in order, so most are in the same segment as the one before.
+    for (let i = 0; i < count;) {
+      const entry = this.entryFor(hashes[i]!);
+      const segment = entries[entry]!;
+      if (segment === NONE) {
+        matches[i++] = NONE;
+        continue;
+      }
+      const words = arena.words[segment >>> 16]!;
+      const base = (segment & 0xffff) << 2;
+      const depth = depthOfEntry(entries, entry);
+      const slots = slotsAtDepth(depth, words, base);
+      const [first, mask] = [hashes[i]!, ~(-1 >>> depth)];
+      for (; i < count && ((hashes[i]! ^ first) & mask) === 0; i++) {
+        const hash = hashes[i]!;
+        const home = slotAt(base, homeOf(hash, depth, slots));
+        matches[i] = firstFrom(hash, words, home, slotAt(base, slots));
+      }
+    }
     for (let i = 0; i < count; i++) arena.readAhead(matches[i]!);
   }
 
@@ -544,7 +563,8 @@ export class Dict extends DictDirectory {
    * step is done for the whole batch, so that its cache misses overlap. An element whose hash decides is not read.
    */
   filter(batch: ElementBatch, source: Dict, isShared: boolean): void {
-    const { arena } = this;
+    const { arena, keyOffset, lengthWord } = this;
+    const { views, words } = arena;
     const { count, hashes, matches, refs } = batch;
     this.readMatches(batch, this.size > CACHED_ELEMENTS);
     for (let i = 0; i < count; i++) arena.readAhead(matches[i] === NONE ? NONE : refs[i]!);
@@ -553,11 +573,21 @@ export class Dict extends DictDirectory {
       const [ref, hash] = [refs[i]!, hashes[i]!];
       let match = matches[i]!;
       if (match !== NONE || this.crowds !== 0) {
-        const bytes = arena.bytes[ref >>> 16]!;
+        const page = views[ref >>> 16]!;
         const start = ((ref & 0xffff) << 4) + source.keyOffset;
-        const end = start + arena.words[ref >>> 16]![((ref & 0xffff) << 2) + source.lengthWord]!;
-        if (match === NONE || !this.hasKey(match, bytes, start, end))
-          match = this.find(hash, bytes, start, end);
+        const length = words[ref >>> 16]![((ref & 0xffff) << 2) + source.lengthWord]!;
+        const isSame =
+          match !== NONE &&
+          length < NATIVE_COMPARE_BYTES &&
+          words[match >>> 16]![((match & 0xffff) << 2) + lengthWord] === length &&
+          equalWords(
+            views[match >>> 16]!,
+            ((match & 0xffff) << 4) + keyOffset,
+            page,
+            start,
+            length,
+          );
+        if (!isSame) match = this.find(hash, arena.bytes[ref >>> 16]!, start, start + length);
       }
       if ((match !== NONE) !== isShared) continue;
       refs[kept] = ref;

@@ -274,3 +274,17 @@ t.test('scores with few decimals are printed with their shortest digits', async 
     scores.flatMap((score) => [score, score]),
   );
 });
+
+t.test('a range by member may begin and end at any rank of a small set', async (t) => {
+  const { call } = await startServer(t);
+  const name = (rank: number) => `m${100 + rank}`;
+  await call('ZADD', 'z', ...Array.from({ length: 100 }, (_, rank) => [0, name(rank)]).flat());
+  const wrong = [];
+  for (let first = 0; first <= 100; first++) {
+    for (const end of [0, first, first + 1, first + 17, first + 40]) {
+      const count = await call('ZLEXCOUNT', 'z', `[${name(first)}`, `(${name(end)}`);
+      if (count !== Math.max(0, Math.min(end, 100) - first)) wrong.push([first, end, count]);
+    }
+  }
+  t.strictSame(wrong, []);
+});

@@ -12,13 +12,21 @@
  * A value is changed in place if the new one fits, and if its block has no other owner, such as a reply being sent.
  * Expired fields stay until callers remove them; only `duplicate` leaves them out.
  */
-import { ByteViews, copyWords, LONG_COPY_BYTES } from '../../../protocol/bytes/byte-views.js';
+import {
+  ByteViews,
+  copyWords,
+  fewNumbers,
+  LONG_COPY_BYTES,
+  NO_BYTES,
+} from '../../../protocol/bytes/byte-views.js';
 import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
+import type { ReplyValueWriter } from '../../../protocol/reply-values.js';
 import type { Ref } from '../arena.js';
 import { Collection, type CollectionMemory, filled } from '../collection.js';
 import { Dict, type KeyLayout } from '../dict.js';
 import { DICT_STATE_WORDS } from '../dict-directory.js';
-import { NEVER, type ValueView } from '../entry.js';
+import type { ElementBatch } from '../dict-segment.js';
+import { NEVER, ValueView } from '../entry.js';
 import type { FrozenDict } from '../frozen-dict.js';
 import { EXPIRIES_STATE_WORDS, FieldExpiries } from './field-expiries.js';
 
@@ -45,12 +53,17 @@ const ORDER_WORD = LIST_ID_WORD + 1;
 /** ms since 1970, or NEVER. A BigInt where a number would not be exact. */
 export type FieldExpireTime = number | bigint;
 
+/** What a reply has of each field. */
+export const FieldParts = { names: 1, values: 2, both: 3 } as const;
+export type FieldParts = (typeof FieldParts)[keyof typeof FieldParts];
+
 export class FieldTable extends Collection {
   readonly fields: Dict;
   /** The fields that have an expire time. */
   readonly expiries: FieldExpiries;
   private readonly memory: CollectionMemory;
   private readonly views = new ByteViews();
+  private readonly shown = new ValueView();
   private readonly releaseField = (ref: Ref): void => this.release(ref);
 
   constructor(memory: CollectionMemory) {
@@ -119,10 +132,46 @@ export class FieldTable extends Collection {
     for (let i = 0; i < refs.length; i++) visit(refs[i]!);
   }
 
-  private inOrder(): readonly Ref[] {
+  /** Replies with all fields that have not expired before `nowMs`, in the order of `forEach`. */
+  replyAll(reply: ReplyValueWriter, parts: FieldParts, nowMs: number, batch: ElementBatch): void {
+    const hasExpired = this.expiries.earliestMs < nowMs;
+    const replyEach = (refs: Uint32Array, count: number): void => {
+      for (let i = 0; i < count; i++) {
+        const atMs = hasExpired ? this.expireAtMs(refs[i]!) : NEVER;
+        if (atMs === NEVER || atMs >= nowMs) this.replyField(refs[i]!, reply, parts);
+      }
+    };
+    if (this.isOrdered) return replyEach(this.inOrder(), this.size);
+    this.fields.forEachBatch(batch, () => {
+      for (let i = 0; i < batch.count; i++) this.arena.readAhead(batch.refs[i]!);
+      replyEach(batch.refs, batch.count);
+    });
+  }
+
+  replyField(ref: Ref, reply: ReplyValueWriter, parts: FieldParts): void {
+    const page = this.arena.views[ref >>> 16]!;
+    const base = (ref & 0xffff) << 4;
+    const length = this.fieldLength(ref);
+    const kind = this.kind(ref);
+    if (parts !== FieldParts.values) {
+      if (length < LONG_COPY_BYTES) reply.shortBulk(page, base + FIELD_BYTE, length);
+      else this.replyView(this.viewField(ref, this.shown), reply);
+    }
+    if (parts === FieldParts.names) return;
+    if ((kind & EXTERNAL) === 0 && (kind & LENGTH) < LONG_COPY_BYTES)
+      reply.shortBulk(page, base + this.valueOffset(ref), kind & LENGTH);
+    else this.replyView(this.viewValue(ref, this.shown), reply);
+  }
+
+  private replyView(view: ValueView, reply: ReplyValueWriter): void {
+    reply.bulkFrom(view.block, view.bytes, view.start, view.end);
+    view.bytes = NO_BYTES;
+  }
+
+  private inOrder(): Uint32Array {
     const { size } = this;
     const ordinalOf = (ref: Ref): number => (this.kind(ref) & ORDINAL) >>> ORDINAL_SHIFT;
-    const refs = new Array<Ref>(size);
+    const refs = fewNumbers(Uint32Array, size);
     // Unless a field has been removed, each one's place is known.
     const isDense = this.nextOrdinal === size + 1;
     let count = 0;

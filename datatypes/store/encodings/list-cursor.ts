@@ -101,6 +101,16 @@ export class ListCursor {
       this.position = this.listpack.next(this.position);
       return true;
     }
+    return this.nextNode();
+  }
+
+  /** How many elements `listpack` has from `position` on; 0 for a plain node. */
+  get packedLeft(): number {
+    return this.node.isPlain ? 0 : this.node.count - this.offset;
+  }
+
+  /** Moves to the first element of the next node. False when there is none. */
+  nextNode(): boolean {
     if (this.list === null || this.place + 1 >= this.list.size) return false;
     this.enterNode(this.list, this.place + 1, 0);
     return true;

@@ -215,6 +215,22 @@ export class Listpack extends PackedContents {
     }
   }
 
+  /** As `replyWith`, for `count` elements from `p` on, or for every other one if `step` is 2. */
+  replyWithMany(p: number, count: number, reply: ReplyValueWriter, step = 1): void {
+    const { base, bytes, view } = this;
+    for (let i = 0, at = base + p; i < count; i++) {
+      const first = bytes[at]!;
+      if ((first & 0xc0) === STRING6) {
+        reply.shortBulk(view, at + 1, first & 0x3f);
+        at += 2 + (first & 0x3f);
+      } else {
+        this.replyWith(at - base, reply);
+        at += stepAt(bytes, at);
+      }
+      if (step === 2 && i + 1 < count) at += stepAt(bytes, at);
+    }
+  }
+
   /** A copy of the element at `p`. */
   copyOf(p: number): Uint8Array {
     this.readText(p);
