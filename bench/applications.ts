@@ -10,11 +10,11 @@ import type { BenchOptions } from './options.js';
 import { type ApplicationLoad, encodePipeline, sendAll, type Words } from './pipelines.js';
 import { realisticData, realisticLoads } from './realistic.js';
 import { geometricMean, median, ratiosOf, row } from './report.js';
-import { type MeasuredServer, withBoth } from './servers.js';
+import { contestants, type MeasuredServer, withBoth } from './servers.js';
 import { microData, microLoads, workloadData, workloads } from './workloads.js';
 
 /** The first rounds, in which V8 compiles, are left out of the medians. */
-const WARM_UP_ROUNDS = 2;
+export const WARM_UP_ROUNDS = 2;
 
 /** CPU µs per request in each round. */
 interface Costs {
@@ -50,26 +50,31 @@ function publish({ figures }: BenchOptions, table: string, costs: readonly Costs
 }
 
 /** @param data - Requests that fill each server first. */
-async function compareLoads(
+export async function compareLoads(
   title: string,
   { rounds, summary }: BenchOptions,
   loads: readonly ApplicationLoad[],
   data: readonly Words[] = [],
+  pair = contestants(),
 ): Promise<Costs[]> {
   const costs = loads.map((load): Costs => ({ load, ours: [], real: [] }));
-  await withBoth(async (oursServer, realServer) => {
-    for (const { port } of [oursServer, realServer])
-      await sendAll(port, [encodePipeline(data)].values());
-    for (let round = 0; round < WARM_UP_ROUNDS + rounds; round++) {
-      for (const { load, ours, real } of costs) {
-        const turns = [
-          async () => ours.push(await costOf(load, oursServer)),
-          async () => real.push(await costOf(load, realServer)),
-        ];
-        for (const turn of round % 2 === 0 ? turns : turns.reverse()) await turn();
+  await withBoth(
+    async (oursServer, realServer) => {
+      for (const { port } of [oursServer, realServer])
+        await sendAll(port, [encodePipeline(data)].values());
+      for (let round = 0; round < WARM_UP_ROUNDS + rounds; round++) {
+        for (const { load, ours, real } of costs) {
+          const turns = [
+            async () => ours.push(await costOf(load, oursServer)),
+            async () => real.push(await costOf(load, realServer)),
+          ];
+          for (const turn of round % 2 === 0 ? turns : turns.reverse()) await turn();
+        }
       }
-    }
-  });
+    },
+    undefined,
+    pair,
+  );
   summary.addHeadline(print(title, costs));
   return costs;
 }

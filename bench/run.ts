@@ -23,6 +23,7 @@ import { modules } from './modules.js';
 import { readOptions } from './options.js';
 import { pauses } from './pauses.js';
 import { pipelined } from './pipelined.js';
+import { repeatedReads } from './repeated-reads.js';
 import { replication } from './replication.js';
 import { rest } from './rest.js';
 import { restart } from './restart.js';
@@ -39,6 +40,7 @@ const BENCHMARKS = {
   applications,
   workloads: variedWorkloads,
   realistic,
+  'repeated-reads': repeatedReads,
   'default-run': defaultRun,
   pipelined,
   threads,

@@ -37,10 +37,11 @@ export function reference(): Reference {
   );
 }
 
-/** Our server, then Valkey. */
-export function contestants(): readonly [Contestant, Contestant] {
+/** Our server, then Valkey. @param hasMemos - Off by default, because a benchmark repeats its reads far more than programs do. */
+export function contestants(hasMemos = false): readonly [Contestant, Contestant] {
+  const memos = hasMemos ? [] : ['--reply-memos-max-size', '0'];
   return [
-    { name: 'valkey-ts', command: [process.execPath, MAIN] },
+    { name: 'valkey-ts', command: [process.execPath, MAIN, ...memos] },
     { name: 'Valkey', command: [reference().server] },
   ];
 }
@@ -182,8 +183,8 @@ export class MeasuredServer {
 export async function withBoth<T>(
   work: (ours: MeasuredServer, real: MeasuredServer) => Promise<T>,
   settings: (port: number) => readonly string[] = () => [],
+  [first, second] = contestants(),
 ): Promise<T> {
-  const [first, second] = contestants();
   const ours = await MeasuredServer.start(first, settings);
   try {
     const real = await MeasuredServer.start(second, settings);

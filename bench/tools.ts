@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../tests/helpers/ports.js';
+import { ask } from '../tests/helpers/wire.js';
 import type { BenchOptions } from './options.js';
 import { median, row } from './report.js';
 import { contestants, MeasuredServer, reference } from './servers.js';
@@ -13,6 +14,10 @@ const MAIN = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
 const PRESET = fileURLToPath(new URL('../package/register.cjs', import.meta.url));
 const IOREDIS = JSON.stringify(fileURLToPath(import.meta.resolve('ioredis')));
 const FILL = "for i = 1, ARGV[1] do redis.call('SET', 'user:' .. i, i) end";
+
+const ORDERS = `for i = 1, ARGV[1] do
+  redis.call('SET', 'order:' .. i, cjson.encode({ id = i, customer = redis.sha1hex(i), status = 'shipped', note = ('gift '):rep(i % 30) }))
+end`;
 
 /** Prepares an input of this size in a directory, and returns the work, which returns its time in ms. */
 type Task = (cwd: string, size: number) => Promise<() => number | Promise<number>>;
@@ -78,6 +83,30 @@ const failing = suiteOf(`test('fills', () => redis.eval("${FILL}", 0, size));
 const busy = suiteOf(
   `test('works', async () => { for (let i = 0; i < size; i++) await Promise.all([redis.set('k' + i, i), redis.get('k' + i)]); });`,
 );
+
+/** SAVE of a contestant, with a format of `rdbcompression`. */
+function saveOf(side: 0 | 1, format: string): Task {
+  return async (cwd, keys) => async () => {
+    const settings = () => ['--dir', mkdtempSync(join(cwd, 'data-')), '--rdbcompression', format];
+    const server = await MeasuredServer.start(contestants()[side], settings);
+    await ask(server.port, 'EVAL', ORDERS, '0', `${keys}`);
+    const startMs = performance.now();
+    const reply = await ask(server.port, 'SAVE');
+    const ms = performance.now() - startMs;
+    await server.stop();
+    if (!reply.includes('OK')) throw new Error(`Cannot measure SAVE: ${reply}`);
+    return ms;
+  };
+}
+
+/** Valkey has lz4 and zstd from 9.2 on, and zstd only in some builds. */
+const SAVES = ['lzf', 'lz4', 'zstd'].flatMap((format) => [
+  [`SAVE with ${format}, keys`, [10, 200_000], saveOf(0, format)] as const,
+  ...(format === 'zstd'
+    ? []
+    : [['  Valkey', [10, 200_000], saveOf(1, format === 'lzf' ? 'yes' : format)] as const]),
+]);
+
 const REPORTS = { VALKEY_TS_REPORT: 'reports' };
 
 const TASKS: readonly (readonly [name: string, sizes: readonly number[], task: Task])[] = [
@@ -118,6 +147,20 @@ const TASKS: readonly (readonly [name: string, sizes: readonly number[], task: T
       };
     },
   ],
+  [
+    '--explain, directories',
+    [1, 5000],
+    async (cwd, directories) => {
+      writeFileSync(join(cwd, 'package.json'), '{ "workspaces": ["packages/*"] }');
+      for (let i = 0; i < directories; i++) {
+        const root = join(cwd, `packages/p${Math.floor(i / 100)}`);
+        mkdirSync(join(root, `part${i}`), { recursive: true });
+        writeFileSync(join(root, '.env'), 'REDIS_URL=redis://cache');
+      }
+      return () => timed(cwd, ['exec', '--explain']);
+    },
+  ],
+  ...SAVES,
   ['10 reports, keys', [10, 200_000], failing(REPORTS)],
   ['  without reports', [10, 200_000], failing()],
   ['recording, SET and GET', [10, 20_000], busy(REPORTS)],
