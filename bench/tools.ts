@@ -90,6 +90,7 @@ function saveOf(side: 0 | 1, format: string): Task {
     const settings = () => ['--dir', mkdtempSync(join(cwd, 'data-')), '--rdbcompression', format];
     const server = await MeasuredServer.start(contestants()[side], settings);
     await ask(server.port, 'EVAL', ORDERS, '0', `${keys}`);
+    await server.untilIdle();
     const startMs = performance.now();
     const reply = await ask(server.port, 'SAVE');
     const ms = performance.now() - startMs;

@@ -47,10 +47,11 @@ export function shortenedRequest(
   const words: string[] = [];
   let [room, cutBytes] = [maxBytes, 0];
   for (let i = 0; i < request.argc; i++) {
-    const argument = request.argument(i);
-    const kept = Math.max(0, Math.min(room, argument.length));
-    if (room > 0) words.push(toLatin1(argument, 0, kept));
-    cutBytes += argument.length - kept;
+    const start = request.starts[i] as number;
+    const length = (request.ends[i] as number) - start;
+    const kept = Math.max(0, Math.min(room, length));
+    if (room > 0) words.push(toLatin1(request.bytes, start, start + kept));
+    cutBytes += length - kept;
     room -= kept + 1;
   }
   return { words, cutBytes };

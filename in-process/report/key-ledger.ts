@@ -96,12 +96,14 @@ export class KeyLedger implements KeyListener {
     const { database, named } = this.frames.at(-1) as Frame;
     if (end - start >= MAX_PART_BYTES) return;
     const found = stateOf(database, bytes, start, end);
-    const others = (found === MISSING ? database.keyspace.databases : []).filter(
-      (other) => other.keys.size > 0 && stateOf(other, bytes, start, end) !== MISSING,
-    );
+    const otherDbs: number[] = [];
+    for (const other of found === MISSING ? database.keyspace.databases : []) {
+      const mayHaveIt = other !== database && other.keys.size > 0;
+      if (mayHaveIt && stateOf(other, bytes, start, end) !== MISSING) otherDbs.push(other.id);
+    }
     named.set(toLatin1(bytes, start, end), {
       flags,
-      found: others.length > 0 ? { ...found, otherDbs: others.map(({ id }) => id) } : found,
+      found: otherDbs.length > 0 ? { ...found, otherDbs } : found,
     });
   }
 
@@ -109,22 +111,36 @@ export class KeyLedger implements KeyListener {
   end(keepsReads: boolean): void {
     const { act: actOf, changed, database, named } = this.frames.pop() as Frame;
     if (named.size + changed.size === 0) return;
-    const [act, moment] = [actOf(), this.now()];
+    const act = actOf();
+    // A spread would take longer than the command.
+    const { atMs, dateMs, order } = this.now();
     const canRead = keepsReads && act !== null;
     for (const [name, { found }] of canRead ? named : [])
       if (!changed.has(idOf(database.id, name)))
-        this.add(database.id, name, { ...moment, kind: 'read', act, found, isRead: true });
-    for (const { database: own, name } of changed.values()) {
+        this.add(database.id, name, {
+          atMs,
+          dateMs,
+          order,
+          kind: 'read',
+          act,
+          found,
+          isRead: true,
+        });
+    for (const [id, { database: own, name }] of changed) {
       const { flags = [], found } = (own === database && named.get(name)) || {};
       writeLatin1(name, this.scratch, 0);
       const left = stateOf(own, this.scratch, 0, name.length);
       const isRead = canRead && flags.includes('access');
-      this.add(own.id, name, { ...moment, kind: 'written', act, found, left, isRead });
+      this.add(
+        own.id,
+        name,
+        { atMs, dateMs, order, kind: 'written', act, found, left, isRead },
+        id,
+      );
     }
   }
 
-  private add(db: number, name: string, step: Step): void {
-    const id = idOf(db, name);
+  private add(db: number, name: string, step: Step, id = idOf(db, name)): void {
     const old = this.records.get(id);
     const steps = old === undefined ? [] : stepsUntil(old, step);
     const last = steps.at(-1);
@@ -215,12 +231,9 @@ function stateOf(database: Database, bytes: Uint8Array, start: number, end: numb
   if (ref === NONE || database.isExpired(ref)) return MISSING;
   const [type, expireAtMs] = [typeNames[entries.type(ref)] as string, entries.expireAtMs(ref)];
   const view = type === 'string' ? entries.view(ref, new ValueView()) : null;
-  const isShort = view !== null && view.length <= MAX_VALUE_BYTES;
-  return {
-    type,
-    ttlMs: expireAtMs === NEVER ? -1 : Math.max(0, expireAtMs - clock.now()),
-    ...(isShort && { value: toLatin1(view.bytes, view.start, view.end) }),
-  };
+  const ttlMs = expireAtMs === NEVER ? -1 : Math.max(0, expireAtMs - clock.now());
+  if (view === null || view.length > MAX_VALUE_BYTES) return { type, ttlMs };
+  return { type, ttlMs, value: toLatin1(view.bytes, view.start, view.end) };
 }
 
 const momentOf = ({ atMs, dateMs, order }: Moment): Moment => ({ atMs, dateMs, order });
