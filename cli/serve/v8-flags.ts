@@ -12,10 +12,12 @@ const SMALL_SHARE_BYTES = 512 * MIB;
 /** From this share on, the largest young generation that V8 chooses does no harm. */
 const LARGE_SHARE_BYTES = 2048 * MIB;
 
-/** A request passes through many small functions, so V8 may inline more of them than by default. */
+/**
+ * A request passes through many small functions, so V8 may inline more of them than by default. Do not add
+ * `--max-inlined-bytecode-size`: V8 aborts the process if `withStartupFlags` lowers that while a function is being compiled.
+ */
 const FAST = [
   '--max-inlined-bytecode-size-cumulative=3000',
-  '--max-inlined-bytecode-size=1000',
   '--reserve-inline-budget-scale-factor=3',
 ];
 /** `malloc` keeps the peak memory of each compiler thread, which grows with inlining and with a second compiler. */
@@ -25,7 +27,6 @@ const SLOW_GROWTH = ['--semi-space-growth-factor=1', '--heap-growing-percent=30'
 /** V8's own values for `FAST` and `SLOW_GROWTH`. It has no function that reads a flag. */
 const DEFAULTS = [
   '--max-inlined-bytecode-size-cumulative=920',
-  '--max-inlined-bytecode-size=460',
   '--reserve-inline-budget-scale-factor=1.2',
   '--semi-space-growth-factor=2',
   '--heap-growing-percent=0',

@@ -12,9 +12,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import t from 'tap';
 import { closing } from '../helpers/closing.js';
-import { ROOT } from '../helpers/packed.js';
+import { ROOT, USER_ENV } from '../helpers/packed.js';
 import { freePort } from '../helpers/ports.js';
 import { killAtTeardown } from '../helpers/program.js';
 import { until } from '../helpers/until.js';
@@ -159,4 +160,30 @@ t.test('An I/O thread that starts after an upgrade runs the code of its own serv
     return /^io_threaded_reads_processed:[1-9]/m.test(stats);
   };
   await until(isReadByThread);
+});
+
+t.test("Writing the code cache does not crash V8's compiler threads", async (t) => {
+  const flags = JSON.stringify(pathToFileURL(join(BUILT, 'cli/serve/v8-flags.js')).href);
+  // Each round makes a hot function whose callees have sizes on both sides of V8's limits for inlining.
+  const program = `
+    const { setServingFlags, withStartupFlags } = await import(${flags});
+    const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.5);
+    setServingFlags();
+    let writes = 0;
+    for (let round = 0; round < 60; round++) {
+      const callees = [20, 35, 50, 65].map((steps) =>
+        new Function('x', 'x = (x * 31 + ' + round + ') & 1023;' + 'x = (x * 31 + 7) & 1023;'.repeat(steps) + 'return x'));
+      const hot = new Function('a', 'b', 'c', 'd', 'return (x) => a(x) + b(x) + c(x) + d(x) + ' + round)(...callees);
+      for (let i = 0; i < 20; i++) {
+        for (let x = 0; x < 300; x++) hot(x);
+        withStartupFlags(() => { writes++; pause(); });
+        pause();
+      }
+    }
+    console.log(writes);`;
+  const args = ['--no-maglev', '--input-type=module', '--eval', program];
+  t.matchStrict(spawnSync(process.execPath, args, { encoding: 'utf8', env: USER_ENV }), {
+    status: 0,
+    stdout: '1200\n',
+  });
 });
