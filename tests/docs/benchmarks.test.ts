@@ -50,6 +50,11 @@ t.test('the README summarizes the published figures', async (t) => {
       'their time on Valkey',
       column('public-suites', 'ratio'),
     ],
+    [
+      'the mean of seven heavy reads of a hot key, in pipelines',
+      cpu,
+      column('repeated-reads', '8 at a time').slice(-1),
+    ],
     [`${faster.length} of ${all.length} workloads`, cpu, faster],
     ['small keys, hashes and a large sorted set', "Valkey's memory", memory('bytes per')],
     [`the other ${slower.length} workloads`, cpu, slower],
