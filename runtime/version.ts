@@ -18,4 +18,4 @@ export function versionLine(node?: string): string {
 }
 
 /** The version of this package. Not read from package.json, which a bundle may lack; a test compares the two. */
-export const PACKAGE_VERSION = '3.0.0';
+export const PACKAGE_VERSION = '4.0.0';

@@ -287,3 +287,14 @@ t.test('the data of up in 3.0.0 follows its names and roles, in another order', 
   const { stdout } = await run([...VALKEY_TS, 'up', '--', 'node', 'requests.cjs', ...requests]);
   t.strictSame(JSON.parse(stdout), ['cached', 'late', '+OK']);
 });
+
+t.test('the compressed data of up in 4.0.0 follows a server back to its former name', async (t) => {
+  const { cwd, run } = project(t);
+  cpSync(copyOf(t, '4.0.0'), cwd, { recursive: true });
+  const port = await movePorts(cwd, ['valkey-ts.config.json']);
+  const file = join(cwd, 'valkey-ts.config.json');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('"cache"', '"pages"'));
+  const up = [...VALKEY_TS, 'up', '--', ...VALKEY_TS, 'cli', '--no-auth-warning', '-p'];
+  t.equal((await run([...up, `${port}`, 'GET', 'page'])).stdout, 'cached\n');
+  t.equal((await run([...up, `${port + 1}`, '-a', 'pear', 'GET', 'order'])).stdout, 'early,late\n');
+});
