@@ -5,12 +5,10 @@ import type { BenchOptions } from './options.js';
 import { type ApplicationLoad, pipelines, type Words } from './pipelines.js';
 import { geometricMean, median, ratiosOf } from './report.js';
 import { contestants } from './servers.js';
+import { many } from './workloads.js';
 
 const READS_PER_WRITE = 20;
 const READS_PER_ROUND = 6000;
-
-const many = <T>(length: number, make: (i: number) => T): T[] =>
-  Array.from({ length }, (_, i) => make(i));
 
 function dataOf(random: Random): Words[] {
   return [

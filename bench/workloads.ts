@@ -26,7 +26,7 @@ const COUNT_VIEW = `
   return redis.call('SET', KEYS[1], cjson.encode(cart))`;
 
 const filler = (bytes: number): string => 'v'.repeat(bytes);
-const many = <T>(length: number, make: (i: number) => T): T[] =>
+export const many = <T>(length: number, make: (i: number) => T): T[] =>
   Array.from({ length }, (_, i) => make(i));
 /** Unix time with microseconds, as job schedulers use it for scores. */
 const timestamp = (random: Random): number => 1_800_000_000 + random.int(1e9) / 1e6;

@@ -149,7 +149,7 @@ export abstract class Call extends RequestArguments {
     return true;
   }
 
-  /** A number that is equal for two calls if their syntax and semantics are the same. */
+  /** A number that is equal for two calls if their syntax and semantics are the same. It says nothing with `mustObey`. */
   get dialect(): number {
     return 0;
   }

@@ -69,9 +69,9 @@ export function memoized(run: Run, { keys = () => [1], isComputed }: MemoOptions
   };
 }
 
-/** Whether it has a word for `fingerprintOf`, and is quick to compare. */
-const hasUsualSize = ({ spanBytes }: Request): boolean =>
-  spanBytes >= 4 && spanBytes <= MAX_REQUEST_BYTES;
+/** An obeyed request has the semantics of its origin. Others need a word for `fingerprintOf`, and must be quick to compare. */
+const mayHaveMemo = ({ mustObey, request: { spanBytes } }: Call): boolean =>
+  !mustObey && spanBytes >= 4 && spanBytes <= MAX_REQUEST_BYTES;
 
 /** A hash that is quick, and not secret: a collision only costs a miss. */
 function fingerprintOf({ argc, bytes, ends, starts }: Request): number {
@@ -87,7 +87,7 @@ const variantOf = (call: Call): number => 2 * call.dialect + call.reply.resp - 2
 
 function findMemo(memos: ReplyMemos, call: Call, run: Run): Memo | null {
   const { request } = call;
-  if (!hasUsualSize(request)) return null;
+  if (!mayHaveMemo(call)) return null;
   const memo = memos.get(fingerprintOf(request));
   if (memo === null || memo.source !== run || memo.variant !== variantOf(call)) return null;
   return isSameRequest(memo.request, request) ? memo : null;
@@ -145,7 +145,7 @@ function sample(
 ): void {
   const { keyspace, request } = call;
   if (keyspace.heavyReads < 0 && !keyspace.checksMemos) return;
-  if (keyspace.settings.replyMemosMaxSize === 0 || call.mustObey || !hasUsualSize(request)) return;
+  if (keyspace.settings.replyMemosMaxSize === 0 || !mayHaveMemo(call)) return;
   const indexes = keysOf(call);
   if (indexes.length === 0) return;
   keyspace.memos ??= new ReplyMemos();

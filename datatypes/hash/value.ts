@@ -149,15 +149,9 @@ export class HashValue {
   private findInTable(table: FieldTable, bytes: Uint8Array, start: number, end: number): boolean {
     this.hash = this.keyspace.hash.hash(bytes, start, end);
     this.at = table.find(this.hash, bytes, start, end);
-    if (this.at === NONE || this.isExpired(table, this.at)) return false;
+    if (this.at === NONE || table.isExpired(this.at, this.nowMs)) return false;
     table.viewValue(this.at, this.value);
     return true;
-  }
-
-  private isExpired(table: FieldTable, field: Ref): boolean {
-    if (table.expiries.size === 0) return false;
-    const ms = table.expireAtMs(field);
-    return ms !== NEVER && ms < this.nowMs;
   }
 
   private viewPacked(p: number, view: ValueView): void {
@@ -420,7 +414,7 @@ export class HashValue {
     const { table } = this;
     if (table !== null) {
       table.forEach((ref) => {
-        if (!this.isExpired(table, ref)) this.visitField(table, ref, visit);
+        if (!table.isExpired(ref, this.nowMs)) this.visitField(table, ref, visit);
       });
       return;
     }
@@ -461,7 +455,7 @@ export class HashValue {
     const pages = this.keyspace.arena.bytes;
     const hasExpired = table.expiries.earliestMs < this.nowMs;
     const visit = (ref: Ref): void => {
-      if (hasExpired && this.isExpired(table, ref)) return;
+      if (hasExpired && table.isExpired(ref, this.nowMs)) return;
       const start = table.fieldStart(ref);
       if (isWanted(pages[ref >>> 16] as Uint8Array, start, start + table.fieldLength(ref)))
         table.replyField(ref, reply, parts);

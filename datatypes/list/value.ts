@@ -376,13 +376,16 @@ export function replyElements(
   }
   const cursor = lists.open(ref);
   cursor.moveTo(first);
-  for (let i = 0; i < count;) {
-    const run = back ? 0 : Math.min(cursor.packedLeft, count - i);
-    if (run > 0) cursor.listpack.replyWithMany(cursor.position, run, call.reply);
-    else replyElement(call, cursor);
-    i += Math.max(run, 1);
-    if (i < count && run > 0) cursor.nextNode();
-    else if (i < count) cursor.step(back);
+  for (let left = count; left > 0;) {
+    if (back || cursor.packedLeft === 0) {
+      replyElement(call, cursor);
+      if (--left > 0) cursor.step(back);
+    } else {
+      const run = Math.min(cursor.packedLeft, left);
+      cursor.listpack.replyWithMany(cursor.position, run, call.reply);
+      left -= run;
+      if (left > 0) cursor.nextNode();
+    }
   }
   cursor.close();
 }

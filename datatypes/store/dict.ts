@@ -563,8 +563,7 @@ export class Dict extends DictDirectory {
    * step is done for the whole batch, so that its cache misses overlap. An element whose hash decides is not read.
    */
   filter(batch: ElementBatch, source: Dict, isShared: boolean): void {
-    const { arena, keyOffset, lengthWord } = this;
-    const { views, words } = arena;
+    const { arena } = this;
     const { count, hashes, matches, refs } = batch;
     this.readMatches(batch, this.size > CACHED_ELEMENTS);
     for (let i = 0; i < count; i++) arena.readAhead(matches[i] === NONE ? NONE : refs[i]!);
@@ -573,21 +572,11 @@ export class Dict extends DictDirectory {
       const [ref, hash] = [refs[i]!, hashes[i]!];
       let match = matches[i]!;
       if (match !== NONE || this.crowds !== 0) {
-        const page = views[ref >>> 16]!;
+        const bytes = arena.bytes[ref >>> 16]!;
         const start = ((ref & 0xffff) << 4) + source.keyOffset;
-        const length = words[ref >>> 16]![((ref & 0xffff) << 2) + source.lengthWord]!;
-        const isSame =
-          match !== NONE &&
-          length < NATIVE_COMPARE_BYTES &&
-          words[match >>> 16]![((match & 0xffff) << 2) + lengthWord] === length &&
-          equalWords(
-            views[match >>> 16]!,
-            ((match & 0xffff) << 4) + keyOffset,
-            page,
-            start,
-            length,
-          );
-        if (!isSame) match = this.find(hash, arena.bytes[ref >>> 16]!, start, start + length);
+        const end = start + arena.words[ref >>> 16]![((ref & 0xffff) << 2) + source.lengthWord]!;
+        if (match === NONE || !this.hasKey(match, bytes, start, end))
+          match = this.find(hash, bytes, start, end);
       }
       if ((match !== NONE) !== isShared) continue;
       refs[kept] = ref;

@@ -126,21 +126,17 @@ export class KeyLedger implements KeyListener {
           found,
           isRead: true,
         });
-    for (const [id, { database: own, name }] of changed) {
+    for (const { database: own, name } of changed.values()) {
       const { flags = [], found } = (own === database && named.get(name)) || {};
       writeLatin1(name, this.scratch, 0);
       const left = stateOf(own, this.scratch, 0, name.length);
       const isRead = canRead && flags.includes('access');
-      this.add(
-        own.id,
-        name,
-        { atMs, dateMs, order, kind: 'written', act, found, left, isRead },
-        id,
-      );
+      this.add(own.id, name, { atMs, dateMs, order, kind: 'written', act, found, left, isRead });
     }
   }
 
-  private add(db: number, name: string, step: Step, id = idOf(db, name)): void {
+  private add(db: number, name: string, step: Step): void {
+    const id = idOf(db, name);
     const old = this.records.get(id);
     const steps = old === undefined ? [] : stepsUntil(old, step);
     const last = steps.at(-1);

@@ -62,7 +62,6 @@ export class ClientCall extends Call {
   }
 
   override get dialect(): number {
-    if (this.mustObey) return -1;
     return (this.client.isVersionChecked ? 1 : 0) + (this.isRest ? 2 : 0);
   }
 

@@ -17,7 +17,6 @@ import {
   copyWords,
   fewNumbers,
   LONG_COPY_BYTES,
-  NO_BYTES,
 } from '../../../protocol/bytes/byte-views.js';
 import { copyLong, moveBytes } from '../../../protocol/bytes/native-copy.js';
 import type { ReplyValueWriter } from '../../../protocol/reply-values.js';
@@ -63,7 +62,6 @@ export class FieldTable extends Collection {
   readonly expiries: FieldExpiries;
   private readonly memory: CollectionMemory;
   private readonly views = new ByteViews();
-  private readonly shown = new ValueView();
   private readonly releaseField = (ref: Ref): void => this.release(ref);
 
   constructor(memory: CollectionMemory) {
@@ -136,10 +134,9 @@ export class FieldTable extends Collection {
   replyAll(reply: ReplyValueWriter, parts: FieldParts, nowMs: number, batch: ElementBatch): void {
     const hasExpired = this.expiries.earliestMs < nowMs;
     const replyEach = (refs: Uint32Array, count: number): void => {
-      for (let i = 0; i < count; i++) {
-        const atMs = hasExpired ? this.expireAtMs(refs[i]!) : NEVER;
-        if (atMs === NEVER || atMs >= nowMs) this.replyField(refs[i]!, reply, parts);
-      }
+      for (let i = 0; i < count; i++)
+        if (!(hasExpired && this.isExpired(refs[i]!, nowMs)))
+          this.replyField(refs[i]!, reply, parts);
     };
     if (this.isOrdered) return replyEach(this.inOrder(), this.size);
     this.fields.forEachBatch(batch, () => {
@@ -149,23 +146,19 @@ export class FieldTable extends Collection {
   }
 
   replyField(ref: Ref, reply: ReplyValueWriter, parts: FieldParts): void {
-    const page = this.arena.views[ref >>> 16]!;
-    const base = (ref & 0xffff) << 4;
-    const length = this.fieldLength(ref);
-    const kind = this.kind(ref);
+    const page = this.arena.bytes[ref >>> 16]!;
     if (parts !== FieldParts.values) {
-      if (length < LONG_COPY_BYTES) reply.shortBulk(page, base + FIELD_BYTE, length);
-      else this.replyView(this.viewField(ref, this.shown), reply);
+      const start = this.fieldStart(ref);
+      reply.bulkFrom(ref, page, start, start + this.fieldLength(ref));
     }
     if (parts === FieldParts.names) return;
-    if ((kind & EXTERNAL) === 0 && (kind & LENGTH) < LONG_COPY_BYTES)
-      reply.shortBulk(page, base + this.valueOffset(ref), kind & LENGTH);
-    else this.replyView(this.viewValue(ref, this.shown), reply);
-  }
-
-  private replyView(view: ValueView, reply: ReplyValueWriter): void {
-    reply.bulkFrom(view.block, view.bytes, view.start, view.end);
-    view.bytes = NO_BYTES;
+    const kind = this.kind(ref);
+    if ((kind & EXTERNAL) === 0) {
+      const start = ((ref & 0xffff) << 4) + this.valueOffset(ref);
+      return reply.bulkFrom(ref, page, start, start + (kind & LENGTH));
+    }
+    const { block, bytes, end, start } = this.viewValue(ref, new ValueView());
+    reply.bulkFrom(block, bytes, start, end);
   }
 
   private inOrder(): Uint32Array {
@@ -243,6 +236,13 @@ export class FieldTable extends Collection {
     const words = this.arena.words[ref >>> 16]!;
     const at = this.extraWord(ref);
     return words[at + 1]! * TWO_32 + (words[at]! >>> 0);
+  }
+
+  /** Whether the field expires before `nowMs`. */
+  isExpired(ref: Ref, nowMs: number): boolean {
+    if (this.expiries.size === 0) return false;
+    const ms = this.expireAtMs(ref);
+    return ms !== NEVER && ms < nowMs;
   }
 
   /** The exact expire time. */
