@@ -1,4 +1,4 @@
-/** Reads that can have a memo, for servers with `Keyspace.checksMemos`. */
+/** Gives each key of a server a reply memo, and compares it with the command's reply the next time. */
 import { Type } from '../../datatypes/store/entry.js';
 import { unobserved } from '../../in-process/direct-access.js';
 import { ReplyWriter } from '../../protocol/reply.js';
@@ -14,10 +14,16 @@ const READS = {
   [Type.stream]: ['xrevrange', '+', '-', 'count', '20'],
 };
 
-/** Reads each key without any effect on the data. @throws {Error} If a memo differs from what its command replies. */
+/**
+ * Reads each key without any effect on the data, unless the server is too busy for a client's read.
+ *
+ * @throws {Error} If a memo differs from what its command replies.
+ */
 export function readEachKey(server: Server): void {
-  const { arena, keyspace } = server.context;
+  const { arena, busy, keyspace } = server.context;
+  if (busy !== null) return;
   const { entries } = keyspace;
+  keyspace.checksMemos = true;
   const client = server.clients.make(null);
   client.options.noTouch = true;
   const call = server.makeCall(client, new ReplyWriter(arena, 1024));

@@ -48,8 +48,7 @@ async function play(world: World): Promise<void> {
     for (let i = 0; i < STEPS_PER_ROUND && faults.length === 0; i++) {
       await steps[choose()]();
       if (i % STEPS_PER_READING !== 0) continue;
-      for (const { isReady, server } of world.machines)
-        if (isReady && server.context.busy === null) readEachKey(server);
+      for (const { isReady, server } of world.machines) if (isReady) readEachKey(server);
     }
     await world.settle();
   }

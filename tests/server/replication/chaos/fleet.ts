@@ -9,6 +9,7 @@ import type { ManualClock } from '../../../../runtime/clock.js';
 import { loopIterations } from '../../../../runtime/event-loop.js';
 import type { Endpoint } from '../../../../runtime/listen.js';
 import { traceOf } from '../../../../runtime/thrown.js';
+import { readEachKey } from '../../../helpers/heavy-reads.js';
 import { closeWithoutLeaks } from '../../../helpers/server.js';
 import type { Step } from './steps.js';
 import { differenceOf } from './streams.js';
@@ -331,6 +332,7 @@ export class Fleet {
   /** What must hold at any time. */
   check(): void {
     for (const [i, { server }] of this.running.entries()) {
+      readEachKey(server.engine);
       for (const other of this.running.slice(i + 1)) {
         const difference = differenceOf(server.engine.replication, other.server.engine.replication);
         if (difference !== null) this.faults.push(difference);
