@@ -53,12 +53,12 @@ t.test('each page works', WITH_FIREFOX, async (t) => {
   await call('CLIENT', 'UNPAUSE');
   await shows('dialog', /Stopped. Deleted 500 of 600 keys/);
 
-  await call('GET', 'paked');
+  await t.rejects(call('LPUSH', 'packed', 'x'), /WRONGTYPE/);
   const report = server.report(join(temporaryFolder(t), 'report.html'), { error: 'wrong' });
   await open(pathToFileURL(report).href);
-  await shows('.events', /GET paked/);
-  await shows('.findings', /paked did not exist.* packed/);
-  await click('.findings button');
-  await shows('.events', /^[^A-Z]*GET paked/);
+  await shows('.errors', /1 × LPUSH packed WRONGTYPE/);
+  await click('.errors button');
+  await click('.key-line button');
+  await shows('.events', /^[^A-Z]*SET packed .*LPUSH packed x/);
   t.strictSame(problems, []);
 });
