@@ -1,9 +1,9 @@
 /**
  * A `Map` and a `Set` for texts of any length that clients choose.
  *
- * V8 hashes a string of more than 16,383 characters by its length alone, so a lookup in a plain `Map` compares all
- * keys of that length. Here, only the first few of each length are keys themselves: comparing them is faster than
- * hashing. The others are represented by objects, which are found by the SHA-256 of their text.
+ * V8 hashes a string of more than 16,383 characters by its length alone. A plain `Map` also enters each key in V8's table of
+ * all strings, even to look for it, and so compares it with every key of that length in the process. Here, an object stands
+ * for each long key. The first few of each length are found by comparison, which is faster than hashing, and the others by SHA-256.
  */
 import { createHash } from 'node:crypto';
 
@@ -25,42 +25,43 @@ export function cacheKeyOf(text: string): string {
 
 class StandIn {
   readonly text: string;
-  readonly digest: string;
+  /** Null for one of the first few. */
+  readonly digest: string | null;
 
-  constructor(text: string, digest: string) {
+  constructor(text: string, digest: string | null) {
     this.text = text;
     this.digest = digest;
   }
 }
 
+/** Stands for each long text that is not a key. */
+const MISSING = Symbol('missing');
+
 /** The long keys of one map. */
 class LongKeys {
-  /** The texts that represent themselves, by length. */
-  private readonly plain = new Map<number, string[]>();
-  private readonly standIns = new Map<string, StandIn>();
+  private readonly fewByLength = new Map<number, StandIn[]>();
+  private readonly byDigest = new Map<string, StandIn>();
 
-  /** Returns what represents a text in the map, or undefined if it is not a key. */
-  find(text: string): string | StandIn | undefined {
-    const plain = this.plain.get(text.length)?.find((other) => other === text);
-    return plain ?? (this.standIns.size === 0 ? undefined : this.standIns.get(digestOf(text)));
+  find(text: string): StandIn | undefined {
+    const found = this.fewByLength.get(text.length)?.find((other) => other.text === text);
+    return found ?? (this.byDigest.size === 0 ? undefined : this.byDigest.get(digestOf(text)));
   }
 
-  findOrAdd(text: string): string | StandIn {
-    const plain = this.plain.get(text.length) ?? [];
-    if (plain.includes(text)) return text;
-    if (plain.length < MAX_OF_ONE_LENGTH && this.find(text) === undefined) {
-      this.plain.set(text.length, [...plain, text]);
-      return text;
-    }
-    const digest = digestOf(text);
-    return this.standIns.getOrInsertComputed(digest, () => new StandIn(text, digest));
+  /** @param text - It must not be a key yet. */
+  add(text: string): StandIn {
+    const few = this.fewByLength.getOrInsert(text.length, []);
+    const key = new StandIn(text, few.length < MAX_OF_ONE_LENGTH ? null : digestOf(text));
+    if (key.digest === null) few.push(key);
+    else this.byDigest.set(key.digest, key);
+    return key;
   }
 
-  delete(key: string | StandIn): void {
-    if (key instanceof StandIn) return void this.standIns.delete(key.digest);
-    const others = this.plain.get(key.length)?.filter((other) => other !== key) ?? [];
-    if (others.length > 0) this.plain.set(key.length, others);
-    else this.plain.delete(key.length);
+  delete(key: StandIn): void {
+    if (key.digest !== null) return void this.byDigest.delete(key.digest);
+    const { length } = key.text;
+    const others = this.fewByLength.get(length)?.filter((other) => other !== key) ?? [];
+    if (others.length > 0) this.fewByLength.set(length, others);
+    else this.fewByLength.delete(length);
   }
 }
 
@@ -74,7 +75,7 @@ export class TextMap<K, V> extends Map<K, V> {
 
   /** The key in the underlying map. */
   private stored(key: K): K {
-    return this.long !== null && isLong(key) ? ((this.long.find(key) ?? key) as K) : key;
+    return isLong(key) ? ((this.long?.find(key) ?? MISSING) as K) : key;
   }
 
   override get(key: K): V | undefined {
@@ -88,7 +89,7 @@ export class TextMap<K, V> extends Map<K, V> {
   override set(key: K, value: V): this {
     if (!isLong(key)) return super.set(key, value);
     this.long ??= new LongKeys();
-    return super.set(this.long.findOrAdd(key) as K, value);
+    return super.set((this.long.find(key) ?? this.long.add(key)) as K, value);
   }
 
   override getOrInsert(key: K, value: V): V {
@@ -107,7 +108,7 @@ export class TextMap<K, V> extends Map<K, V> {
 
   override delete(key: K): boolean {
     const stored = this.stored(key);
-    if (isLong(key)) this.long?.delete(stored as string | StandIn);
+    if (stored instanceof StandIn) this.long?.delete(stored);
     return super.delete(stored);
   }
 

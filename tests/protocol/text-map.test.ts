@@ -42,17 +42,22 @@ t.test('getOrInsert and getOrInsertComputed handle long keys like set', async (t
     t.ok(keys.every((key, i) => insert(map, key, i) === i));
     t.ok(keys.every((key, i) => insert(map, key, -1) === i && map.get(key) === i));
     t.ok([...map.keys()].every((key, i) => key === keys[i]));
-    t.equal([...Map.prototype.keys.call(map)].filter((key) => LONG.includes(key)).length, 8);
+    t.notOk([...Map.prototype.keys.call(map)].some((key) => LONG.includes(key)));
   }
 });
 
-t.test('V8 gets few long keys of one length', async (t) => {
+t.test('no Map gets a long key, not even to look for it', async (t) => {
   const [names, table] = [new NameMap(), new Table()];
-  for (const [i, key] of LONG.entries()) for (const one of [names, table]) one.set(key, i);
-  for (const map of [names.entries, table.index]) {
-    const texts = [...Map.prototype.keys.call(map)].filter((key) => typeof key === 'string');
-    t.equal(texts.length, 8);
-  }
+  const uses = ['get', 'has', 'set', 'delete'].map((name) =>
+    t.capture(Map.prototype, name, Map.prototype[name]),
+  );
+  names.delete(long('missing'));
+  for (const [i, key] of LONG.entries())
+    for (const one of [names, table]) if (one.get(key) === undefined) one.set(key, i);
+  names.delete(long('missing'));
+  for (const { restore } of uses) restore();
+  const keys = uses.flatMap((calls) => calls().map(({ args }) => args[0]));
+  t.equal(keys.filter((key) => key?.length >= 16_384).length, 0);
   t.ok(LONG.every((key, i) => names.get(key) === i && table.get(key) === i));
   t.equal(new Set(LONG.map((key) => cacheKeyOf(key).slice(0, 100))).size, LONG.length);
 });
