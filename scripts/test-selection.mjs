@@ -22,43 +22,60 @@ export const FULL_RUN_FILES = [
 ];
 export const isFullRunOnly = among(FULL_RUN_FILES);
 
-/** Sweeps and comparisons, of which a long run takes one quarter. A file with a seed that once failed does not belong here. */
+/** Sweeps, comparisons and tests under load, of which a long run takes one quarter. The quarters cost about the same. */
 export const QUARTERS = [
   [
+    'cli/runtimes',
     'datatypes/bitmap-differential',
     'datatypes/full-heap',
     'datatypes/sorted-set-differential',
+    'modules/search-recordings',
+    'modules/search-rows',
     'modules/search-word-scores',
     'persistence/aof-interchange',
+    'persistence/histories/histories',
     'scripting/random',
+    'server/keyspace/snapshot-wait',
     'server/replication/real-servers',
   ],
   [
     'datatypes/geo-differential',
+    'datatypes/out-of-memory',
     'datatypes/stream-differential',
     'differential/several-clients',
+    'modules/search-heap',
     'modules/search-ranking',
     'persistence/histories/errors',
+    'persistence/valkey-9.2-files',
     'scripting/translator',
     'server/acl/round-trip',
+    'server/replication/under-load',
   ],
   [
+    'cli/check',
     'datatypes/hyperloglog-differential',
     'datatypes/list-differential',
+    'differential/replica-of-valkey',
     'fuzz/fuzz',
+    'modules/search-graphs',
     'modules/search-vectors',
     'persistence/back-lengths',
     'server/cluster/real-nodes',
     'server/config/stored-values',
+    'server/keyspace/defragmentation',
   ],
   [
     'cli/cli-parity',
+    'cli/init-fixtures',
     'datatypes/set-differential',
     'datatypes/sort-differential',
+    'modules/life-cycle',
     'modules/search-model',
+    'modules/search-rebuild',
     'persistence/histories/exchange',
     'server/fault-sweep/valkey',
     'server/keyspace/cache-churn',
+    'server/scripting/hostile-scripts',
   ],
 ];
 export const isOfOtherQuarter = (file, quarter) =>

@@ -7,6 +7,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Random } from '../../runtime/random.js';
+import { quarterOf } from '../helpers/long-run.js';
 import { ROOT } from '../helpers/packed.js';
 import { needsOwnNetwork, OWN_NETWORK, project, VALKEY_TS } from '../helpers/project.js';
 import { oneOf, simulationSeeds } from '../helpers/seeded.js';
@@ -123,7 +124,7 @@ const withoutAddress = (url?: string) => url?.replace(/^rediss?:(\/\/(.*@)?)[^/?
 const addressIn = (url: string) =>
   new URL(url).host.replace(/^(127\.0\.0\.1|\[::1\])/, 'localhost');
 
-for (const seed of simulationSeeds(8, 30, 150)) {
+for (const seed of quarterOf(simulationSeeds(8, 30, 150))) {
   t.test(`SEED=${seed}`, needsOwnNetwork(), async (t) => {
     const random = new Random(seed);
     const [subcommand, mode] = oneOf(random, Object.entries(MODES));

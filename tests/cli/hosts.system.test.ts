@@ -4,7 +4,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } 
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { HOSTS, withThreads } from '../helpers/hosts.js';
-import { FULL_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, quarterOf } from '../helpers/long-run.js';
 import { MANIFEST, ROOT } from '../helpers/packed.js';
 import { freePort, freePorts } from '../helpers/ports.js';
 import { programCommand, startCommand, temporaryFolder } from '../helpers/program.js';
@@ -133,7 +133,7 @@ t.test('one scenario on each host', async (t) => {
   const plain = await runScenario(t, [process.execPath], writes);
   t.strictSame(plain.replies.filter((reply) => /^-|status:err/.test(`${reply}`)).map(String), []);
   t.equal(plain.log.match(WASM_WARNINGS), null);
-  for (const [name, hosts] of Object.entries(HOSTS)) {
+  for (const [name, hosts] of quarterOf(Object.entries(HOSTS))) {
     for (const { command, isFullRunOnly, withoutWasm } of hosts) {
       const skip =
         (isFullRunOnly && FULL_RUN_ONLY.skip) || (!canRun(command) && `it needs ${name}`);

@@ -19,7 +19,7 @@ import {
   meetsKnownFault,
   withoutTrimmedLag,
 } from '../helpers/known-faults.js';
-import { IS_SEARCH, LONG_RUN_ONLY, QUARTER, runSize } from '../helpers/long-run.js';
+import { IS_SEARCH, LONG_RUN_ONLY, QUARTER, quarterOf, runSize } from '../helpers/long-run.js';
 import { usesNewerSyntax } from '../helpers/newer.js';
 import { REDIS } from '../helpers/redis-differences.js';
 import {
@@ -605,7 +605,7 @@ const REGRESSIONS = [
   [REDIS, 10_021_002, 'has two mistakes in HEXPIRE'],
 ] as const;
 
-for (const [peer, seed, what] of REGRESSIONS)
+for (const [peer, seed, what] of quarterOf(REGRESSIONS))
   t.test(`a seed that ${what}`, LONG_RUN_ONLY, (t) => compare(t, peer, seed, LARGE_COUNT));
 
 let selfTests = 0;

@@ -31,7 +31,9 @@ t.test('the runs', async (t) => {
     [],
   );
   const growing = globSync('tests/**/*.test.ts')
-    .filter((file) => /^import .*\b(FULL_RUN_ONLY|IS_FULL_RUN)\b/m.test(readFileSync(file, 'utf8')))
+    .filter((file) =>
+      /^import .*\b(FULL_RUN_ONLY|IS_FULL_RUN|quarterOf)\b/m.test(readFileSync(file, 'utf8')),
+    )
     .map((file) => file.replaceAll('\\', '/').replace(/^tests\/|(\.system)?\.test\.ts$/g, ''))
     .filter((name) => !named.includes(name));
   check(

@@ -4,7 +4,7 @@ import type { ArgumentSpec } from '../../protocol/spec.js';
 import { Random } from '../../runtime/random.js';
 import { COMMANDS } from '../../server/commands/index.js';
 import { peek } from '../helpers/contents.js';
-import { FULL_RUN_ONLY, LONG_RUN_ONLY } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, LONG_RUN_ONLY, quarterOf } from '../helpers/long-run.js';
 import { startServer } from '../helpers/server.js';
 import { REGRESSIONS } from './regressions.js';
 import { Requests, writeSpecs } from './requests.js';
@@ -54,13 +54,13 @@ t.test('the generator makes each write command succeed with each of its options'
   t.strictSame(missing, []);
 });
 
-for (const [seed, name] of [
+for (const [seed, name] of quarterOf([
   [216_759_211, 'a slot import ends after DEBUG RELOAD on its target'],
   [7_200_727, 'FT.DROPINDEX in a cluster succeeds with a full heap'],
   [7_380_743, 'a server that exits while the others settle is restarted'],
   [7_530_762, 'a replica gets RESTORE for a database that it lacks'],
   [18, 'a replica exits after a save has run out of memory'],
-] as const) {
+] as const)) {
   t.test(name, LONG_RUN_ONLY, async (t) => {
     t.setTimeout(0);
     t.equal((await runTrial(seed)).fault, null);

@@ -1,7 +1,7 @@
 /** One fault at each moment of each operation. `SWEEP=text` selects the runs whose names contain the text. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { IS_FULL_RUN, PART, QUARTER } from '../../helpers/long-run.js';
+import { IS_FULL_RUN, PART, QUARTER, quarterOf } from '../../helpers/long-run.js';
 import { runInThreads } from '../../helpers/threads.js';
 import { exceptionFor } from './exceptions.js';
 import { OPERATIONS } from './operations.js';
@@ -18,14 +18,16 @@ const SHOWN_FINDINGS = 5;
 /** A prime, so that successive moments get different faults and cuts. */
 const STRIDE = 17;
 
-/** The runs that once failed, and one for every fourth moment, except in the variants for timing. */
+/** For each moment, a quarter of the runs that once failed. And one run for every fourth moment, except in the variants for timing. */
 function sample(): Run[] {
   const momentOf = ({ moment, operation }: Run) => `${operation} ${moment}`;
   const usual = RUNS.filter(({ operation }) => !OPERATIONS[operation].hasOnlyFailovers);
   const picked = [...Map.groupBy(usual, momentOf).values()]
     .map((runs, i) => runs[(i * STRIDE) % runs.length])
     .filter((_, i) => i % 4 === QUARTER);
-  return RUNS.filter((run) => picked.includes(run) || ONCE_FAILED.includes(run.name));
+  const failed = RUNS.filter(({ name }) => ONCE_FAILED.includes(name));
+  picked.push(...[...Map.groupBy(failed, momentOf).values()].flatMap(quarterOf));
+  return RUNS.filter((run) => picked.includes(run));
 }
 
 const partOf = ({ operation }: Run) => (operation.includes('migration') ? 'migrations' : 'faults');

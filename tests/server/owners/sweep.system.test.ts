@@ -7,6 +7,7 @@ import { chownSync, cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Random } from '../../../runtime/random.js';
+import { quarterOf } from '../../helpers/long-run.js';
 import { ROOT } from '../../helpers/packed.js';
 import { freePort } from '../../helpers/ports.js';
 import { temporaryFolder } from '../../helpers/program.js';
@@ -219,5 +220,5 @@ async function run(t, seed: number) {
 
 const options = needsOwnNetwork();
 // 167 has two failovers, with a restart between them.
-for (const seed of new Set([167, ...simulationSeeds(8, 60, 200)]))
+for (const seed of new Set([167, ...quarterOf(simulationSeeds(8, 60, 200))]))
   t.test(`SEED=${seed}`, options, (t) => run(t, seed));
