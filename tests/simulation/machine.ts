@@ -80,6 +80,8 @@ export class Machine {
   isReady = false;
   /** Whether an allocation was made to fail in this process. */
   hasLackedMemory = false;
+  /** Whether it was killed before it had rewritten an AOF that missed a change. Later requests in that file may fail. */
+  hadGapInAof = false;
   /** What this replica lacks that its primary has, so that it may fail to follow; null if nothing. */
   handicap: 'command' | 'modules' | 'databases' | null = null;
   /** Whether it had only a part of its data when the last steps of the shutdown began, so that nothing was saved. */
@@ -118,7 +120,8 @@ export class Machine {
       site.note(`${this.name}: ${line.slice(0, 600)}`);
       if (TIMED_OUT.test(line)) site.mayLose('a handover has timed out');
       const isInjected = this.hasLackedMemory && /injected|OOM|internal error|EXECABORT/.test(line);
-      const isExpected = this.handicap !== null && line.startsWith('== CRITICAL');
+      const mayFail = this.handicap !== null || (this.hadGapInAof && line.includes('AOF-loading'));
+      const isExpected = mayFail && line.startsWith('== CRITICAL');
       if ((ALARMING.test(line) && !isInjected && !isExpected) || line.includes(VIOLATION))
         site.fault(`${this.name} logs: ${line}`);
     };

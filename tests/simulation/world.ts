@@ -177,6 +177,7 @@ export class World implements Site {
     }
     if (isReady && !isKept && !machine.isReplica)
       this.mayLose(`${machine.name} has no complete AOF`);
+    machine.hadGapInAof ||= aof.lacksChanges;
     machine.kill(cutsPower);
   }
 
