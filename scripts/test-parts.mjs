@@ -1,4 +1,4 @@
-// The parts of the full run, each of which takes at most about 30 minutes on two cores. As a program, this prints their names.
+// The parts of the full run, each of which should take under 30 minutes on two cores. As a program, this prints their names.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

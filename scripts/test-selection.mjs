@@ -22,10 +22,9 @@ export const FULL_RUN_FILES = [
 ];
 export const isFullRunOnly = among(FULL_RUN_FILES);
 
-/** Sweeps, comparisons and tests under load, of which a long run takes one quarter. The quarters cost about the same. */
+/** Sweeps, comparisons and tests under load, of which a long run takes one quarter. A user's first steps do not belong here. */
 export const QUARTERS = [
   [
-    'cli/runtimes',
     'datatypes/bitmap-differential',
     'datatypes/full-heap',
     'datatypes/sorted-set-differential',
@@ -46,7 +45,6 @@ export const QUARTERS = [
     'modules/search-heap',
     'modules/search-ranking',
     'persistence/histories/errors',
-    'persistence/valkey-9.2-files',
     'scripting/translator',
     'server/acl/round-trip',
     'server/replication/under-load',

@@ -9,9 +9,10 @@ export const PART = process.env.FULL_RUN?.replace(/^1$/, '') || undefined;
 /** From 0 to 3. The runner derives it from the commit, so that successive long runs take other runs of the sweeps and comparisons. */
 export const QUARTER = IS_SEARCH ? 0 : Number(process.env.QUARTER ?? 0);
 
-/** The rows of a matrix that belong to this long run's quarter: at least one. Every other run takes all. */
+/** The rows of a matrix that belong to this long run's quarter: at least one. Other runs take all, as does one with a chosen count. */
 export function quarterOf<T>(rows: readonly T[]): readonly T[] {
-  const stride = IS_LONG_RUN && !IS_SEARCH ? Math.min(4, rows.length) : 1;
+  if (!IS_LONG_RUN || IS_SEARCH || process.env.COUNT || process.env.SIMULATIONS) return rows;
+  const stride = Math.min(4, rows.length);
   return rows.filter((_, i) => i % stride === QUARTER % stride);
 }
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY, quarterOf } from '../helpers/long-run.js';
+import { FULL_RUN_ONLY, IS_FULL_RUN, LONG_RUN_ONLY } from '../helpers/long-run.js';
 import { lockedProject, offline, pack, projectWith, ROOT, run } from '../helpers/packed.js';
 import { leavesReports } from '../helpers/reports.js';
 import { checkAuthors, checkBoundaries, checkReports } from '../helpers/runners.js';
@@ -166,11 +166,11 @@ t.test('the package works with current runners and clients', { skip }, async (t)
       leavesReports(t, project, 'npx', 'vitest', 'run', '--globals', 'globals.test.js');
   });
 
-  for (const [kind, setup, ...flags] of quarterOf([
+  for (const [kind, setup, ...flags] of [
     ['vitest', 'exec', '--sequence.hooks=list'],
     ['jest', 'preset'],
     ['mocha', 'exec'],
-  ] as const)) {
+  ] as const) {
     const runner = { flags, installed: path, kind };
     await t.test(`resets under ${kind}`, (t) => checkBoundaries(t, runner));
     await t.test(`reports of ${kind} with ${setup}`, (t) => checkReports(t, runner, setup));
@@ -180,7 +180,7 @@ t.test('the package works with current runners and clients', { skip }, async (t)
   await t.test('the clock skip', async (t) => {
     // The planted bugs mostly wait.
     t.jobs = 4;
-    for (const kind of quarterOf(['jest', 'mocha', 'node', 'vitest'] as const))
+    for (const kind of ['jest', 'mocha', 'node', 'vitest'] as const)
       t.test(kind, async (t) => {
         await checkSkipping(t, path, kind);
         await checkVerdicts(t, kind, path);
